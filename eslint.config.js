@@ -1,3 +1,4 @@
+import { dirname, join, relative, sep } from "node:path";
 import eslint from "@eslint/js";
 import { defineConfig, globalIgnores } from "eslint/config";
 import tseslint from "typescript-eslint";
@@ -49,6 +50,30 @@ const impureSyntax = [
   ["ImportExpression", "no loading at run time"],
 ].map(([selector, reason]) => ({ selector, message: `this file is pure: ${reason}` }));
 
+/** The folders of providers/, from the bottom up. A file may only import from its own layer and from lower ones. */
+const layers = ["formats", "remote", "cluster", "engine", "backup", "actions", "checks", "resources"];
+
+function layerViolation(from, to) {
+  const [[layer, folder, file], [toLayer, toFolder]] = [from, to].map((path) =>
+    relative(join(import.meta.dirname, "providers"), path).split(sep),
+  );
+  // The files directly in providers/ are entry points, which no layer may import.
+  if (!layers.slice(0, layers.indexOf(layer) + 1).includes(toLayer)) return `${layer}/ must not import from ${toLayer}`;
+  const isOtherResource = toLayer === "resources" && file !== undefined && toFolder !== folder;
+  return isOtherResource ? "a resource must not import from another resource, or from the chain" : undefined;
+}
+
+/** Holds the layers for every kind of import, including `import type`. */
+const layerRule = {
+  create: (context) => ({
+    "ImportDeclaration, ExportAllDeclaration, ExportNamedDeclaration, ImportExpression, TSImportType"({ source }) {
+      if (typeof source?.value !== "string" || !source.value.startsWith(".")) return;
+      const message = layerViolation(context.filename, join(dirname(context.filename), source.value));
+      if (message !== undefined) context.report({ node: source, message });
+    },
+  }),
+};
+
 const ssh = { group: ["ssh2"], message: "only providers/remote/ssh/ speaks SSH" };
 const engine = {
   group: ["@pulumi/pulumi"],
@@ -75,6 +100,11 @@ export default defineConfig(
   {
     files: ["providers/**", "components/**", "index.ts", "lab/**", "commands/**", "scripts/**", "tools/**"],
     rules: { "no-restricted-imports": ["error", { patterns: [ssh] }] },
+  },
+  {
+    files: ["providers/*/**"],
+    plugins: { local: { rules: { layers: layerRule } } },
+    rules: { "local/layers": "error" },
   },
   {
     files: effectful,

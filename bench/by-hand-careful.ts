@@ -18,7 +18,7 @@ import {
   type ManualSteps,
   etcdctlAsFirst,
   firstMaster,
-  ocCommand,
+  ocWithKubeconfig,
   restartApiScript,
   runOnHost,
   switchOffScript,
@@ -73,7 +73,7 @@ const onEveryBalancer = (script: (balancer: string) => string): Promise<unknown>
   Promise.all(balancers.map((balancer) => runOnHost(balancer, script(balancer))));
 
 /** 3.11 has no Lease objects, and `oc` prints nothing at all if one of the kinds is unknown. */
-const holdersScript = `{ ${ocCommand} get configmaps,endpoints,leases -n kube-system -o json 2>/dev/null || ${ocCommand} get configmaps,endpoints -n kube-system -o json; } | grep holderIdentity`;
+const holdersScript = `{ ${ocWithKubeconfig} get configmaps,endpoints,leases -n kube-system -o json 2>/dev/null || ${ocWithKubeconfig} get configmaps,endpoints -n kube-system -o json; } | grep holderIdentity`;
 
 /** @param masters how many there are before */
 export function carefulSteps(masters: number): ManualSteps {
@@ -170,8 +170,8 @@ ${sessionsScript(address)}`,
       () =>
         runOnHost(
           firstMaster,
-          `while ${ocCommand} get endpoints kubernetes -n default -o yaml | grep -qw ${address}; do sleep 0.5; done
-while ${ocCommand} get nodes --no-headers | grep -q NotReady; do sleep 0.5; done
+          `while ${ocWithKubeconfig} get endpoints kubernetes -n default -o yaml | grep -qw ${address}; do sleep 0.5; done
+while ${ocWithKubeconfig} get nodes --no-headers | grep -q NotReady; do sleep 0.5; done
 ${healthy}`,
         ),
     ],

@@ -10,7 +10,7 @@ import { runScriptOn } from "../tests/lab/stack.ts";
 /** A script's steps with their names, in their order; a name may come more than once. */
 export type ManualSteps = readonly (readonly [name: string, work: () => Promise<unknown>])[];
 
-export const ocCommand = "KUBECONFIG=/etc/origin/master/admin.kubeconfig oc";
+export const ocWithKubeconfig = "KUBECONFIG=/etc/origin/master/admin.kubeconfig oc";
 export const firstMaster = "master-0";
 
 export async function runOnHost(host: string, script: string): Promise<string> {
@@ -59,9 +59,9 @@ export function vendorSteps(masters: number): VendorSteps {
       // pods that have ended would hold up the drain for ever
       runOnHost(
         firstMaster,
-        `${ocCommand} get pods --all-namespaces --field-selector spec.nodeName=${name},status.phase=Succeeded -o 'jsonpath={range .items[*]}{.metadata.namespace} {.metadata.name}{"\\n"}{end}' |
-while read -r namespace pod; do ${ocCommand} delete pod -n "$namespace" "$pod"; done
-${ocCommand} adm drain ${name} --ignore-daemonsets --delete-local-data --force --timeout=120s >/dev/null`,
+        `${ocWithKubeconfig} get pods --all-namespaces --field-selector spec.nodeName=${name},status.phase=Succeeded -o 'jsonpath={range .items[*]}{.metadata.namespace} {.metadata.name}{"\\n"}{end}' |
+while read -r namespace pod; do ${ocWithKubeconfig} delete pod -n "$namespace" "$pod"; done
+${ocWithKubeconfig} adm drain ${name} --ignore-daemonsets --delete-local-data --force --timeout=120s >/dev/null`,
       ),
     removeMember: async () => {
       const members = (await runOnHost(firstMaster, etcdctlAsFirst("member list"))).split("\n");
@@ -86,7 +86,7 @@ systemctl --job-mode=ignore-dependencies restart flanneld`,
     },
     removeNode: async () => {
       await runOnHost(leaving, "systemctl disable --now origin-node 2>/dev/null");
-      await runOnHost(firstMaster, `${ocCommand} delete node ${name}`);
+      await runOnHost(firstMaster, `${ocWithKubeconfig} delete node ${name}`);
     },
   };
 }

@@ -24,6 +24,7 @@ import { median, sumOf } from "../providers/formats/collections.ts";
 import { parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
 import { timingsVariable } from "../providers/remote/machine/timings.ts";
 import { resourceChain } from "../providers/resources/chain.ts";
+import { hostsFile } from "../providers/resources/hosts-file/resource.ts";
 import { giveLeasesTo } from "../tests/lab/control-plane.ts";
 import {
   type PulumiRun,
@@ -190,7 +191,7 @@ async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   stack.drop(`master-${masters - 1}`);
   const preview = await timedRun(stack, "preview", () => stack.previewInBrief());
   // a LoadBalancerPool for each of the lab's two
-  const emptyStack = await createEmptyStack(resourceChain.filter((kind) => !("isEnabled" in kind)).length + 1);
+  const emptyStack = await createEmptyStack(resourceChain.filter((kind) => kind !== hostsFile).length + 1);
   const empty = { preview: await emptyStack.preview(), up: await emptyStack.up() };
   let spent: SecondsSpent = preview;
   const measured = await measureWithClients(async () => {

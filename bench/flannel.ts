@@ -11,6 +11,7 @@ import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { checkSettings } from "../providers/formats/settings.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
@@ -37,6 +38,7 @@ await main(async () => {
   const declared = (hosts: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address }]));
   const session = new Session(
+    retirementChain,
     checkSettings({
       ssh: { ...sshd.settings(), knownHosts: sshd.knownHosts(...played.knownHosts) },
       masters: declared(stayingAddresses),

@@ -13,7 +13,7 @@ import type { Step } from "../providers/engine/model/step.ts";
 import type { Change, World } from "../providers/engine/model/world.ts";
 import { countedNoun } from "../providers/engine/pages/layout.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
-import { changeBasis } from "../providers/resources/chain.ts";
+import { changeBasis, retirementChain } from "../providers/resources/chain.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
@@ -27,7 +27,7 @@ export const backupCommandOptions = (words: readonly string[]): StackOptions =>
 export async function backupCommand(words: readonly string[]): Promise<number> {
   const options = backupCommandOptions(words);
   const settings = await openStack(options);
-  const session = new Session(settings, sshDriver, { only: "backup" });
+  const session = new Session(retirementChain, settings, sshDriver, { only: "backup" });
   try {
     const { set } = session;
     const { done, troubles } = await (options.quiet

@@ -4,15 +4,16 @@ import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
 import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
-import { leavingPatterns } from "../providers/checks/leftovers/findings.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { sharedFactProbes, sharedSearchProbes } from "../providers/engine/lifecycle/shared-probes.ts";
 import { usualSeconds } from "../providers/engine/lifecycle/step-durations.ts";
 import { withSeenNames } from "../providers/engine/model/host-names.ts";
+import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
 import { standingNow } from "../providers/engine/pages/cluster-status.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/say.ts";
 import {
@@ -47,7 +48,7 @@ export const doctorOptions = (words: readonly string[]): DoctorOptions =>
 export async function doctorCommand(words: readonly string[]): Promise<number> {
   const options = doctorOptions(words);
   requireWritable(options.output);
-  const session = new Session(await openStack(options), sshDriver);
+  const session = new Session(retirementChain, await openStack(options), sshDriver);
   const diagnosis = await diagnose(session, options.quiet).finally(() => session.close());
   printOrWrite(documentIn(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
   if (diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;

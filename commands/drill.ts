@@ -9,6 +9,7 @@ import { withRole } from "../providers/formats/roles.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/say.ts";
 import {
   type DocumentForm,
@@ -82,7 +83,7 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
 
 async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
   const settings = await openStack(options);
-  const session = new Session(settings, sshDriver);
+  const session = new Session(retirementChain, settings, sshDriver);
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.entries(withRole(declaredHosts(settings), role)).map(([name, address]) => session.host(name, address));
   try {

@@ -11,7 +11,7 @@ import { Session } from "../providers/engine/lifecycle/session.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
 import { escapeControls, firstOfList } from "../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
-import { removalPlansFor } from "../providers/resources/chain.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { askPulumi } from "../tools/engine.ts";
@@ -55,7 +55,7 @@ export async function reportCommand(words: readonly string[]): Promise<number> {
   requireWritable(options.output);
   const settings = await openStack(options);
   const stored = retirementsInState(await exportState(process.env["PULUMI_STACK"] ?? ""));
-  const session = new Session(settings, sshDriver);
+  const session = new Session(retirementChain, settings, sshDriver);
   const check = () => checkRetiredHosts(session, stored, options.hosts).finally(() => session.close());
   const report = await (options.quiet ? check() : withProgress("checking the retired hosts", check));
   printOrWrite(documentIn(options.form, report, { text: reportText, html: reportHtml }), options.output);
@@ -102,7 +102,7 @@ export async function checkRetiredHosts(
     throw new Refusal("usage", `${escapeControls(unknown)} is not a retired host of this stack. ${known}`);
   }
   const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => isMeant(word, name)));
-  const facts = await collectFollowUp(session, stored, names, removalPlansFor(session.settings));
+  const facts = await collectFollowUp(session, stored, names);
   // the ledger drops a retired node when `retireNodes` is turned off
   const declared = declaredHosts(session.settings);
   const forgotten = Object.keys(stored.reports).filter((name) => !retired.includes(name) && !(name in declared));

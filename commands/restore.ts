@@ -8,10 +8,10 @@ import {
   chooseEntries,
   compareFiles,
   differenceLine,
-  restartAdvice,
   restoreFileNames,
 } from "../providers/backup/restore/compare.ts";
 import { openingBy } from "../providers/backup/store/open-archive.ts";
+import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { ownLogInOf } from "../providers/engine/model/logins.ts";
 import { backupPlace } from "../providers/formats/backup-names.ts";
 import type { Settings } from "../providers/formats/settings.ts";

@@ -6,7 +6,7 @@ import { resourceLabel } from "../providers/engine/model/inputs.ts";
 import { withPort } from "../providers/formats/addresses.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import type { Settings } from "../providers/formats/settings.ts";
-import type { resourceChain } from "../providers/resources/chain.ts";
+import { type resourceChain, retirementChain } from "../providers/resources/chain.ts";
 import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
 import { AnsibleInventory } from "./ansible-inventory.ts";
 import { CertificateAuthority } from "./certificate-authority.ts";
@@ -72,7 +72,7 @@ export class ControlPlane extends pulumi.ComponentResource {
         ? {}
         : { provider: next((options) => new SettingsProvider("settings", read, options)) };
 
-    const order = waitingOrder(settings);
+    const order = waitingOrder(retirementChain, settings);
     const made = new Map<string, pulumi.Resource>();
     const inTurn = <R extends pulumi.Resource>(
       label: string,

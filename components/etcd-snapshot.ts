@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { BackupRecord } from "../providers/backup/apply-archive.ts";
+import type { SnapshotRecord } from "../providers/backup/snapshot-record.ts";
 import type { Settings } from "../providers/formats/settings.ts";
-import type { SnapshotRecord } from "../providers/resources/etcd-snapshot/apply.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 

@@ -1,4 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
+import type { PoolsOutput } from "../providers/engine/model/inputs.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
@@ -6,7 +7,7 @@ import { ChainResource } from "./chain-resource.ts";
 /** Takes leaving masters out of the pools of one haproxy, and puts lost server lines of the others back. */
 export class LoadBalancerPool extends ChainResource {
   /** Backend → server → `address:port`. */
-  declare readonly pools: pulumi.Output<Record<string, Record<string, string>>>;
+  declare readonly pools: pulumi.Output<PoolsOutput>;
 
   constructor(name: string, settings: Settings, options: pulumi.CustomResourceOptions) {
     super(loadBalancerPool, settings, options, name);

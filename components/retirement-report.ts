@@ -1,5 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { RetirementRecord } from "../providers/engine/pages/retirement-record.ts";
+import type { RetirementRecord } from "../providers/engine/pages/follow-up.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { ChainResource } from "./chain-resource.ts";

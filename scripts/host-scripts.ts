@@ -9,15 +9,16 @@ import {
   publishedAuthoritiesScript,
   snapshotRestoreScript,
   unpackScript,
-} from "../providers/backup/drill/boot-scripts.ts";
-import { objectsProbe } from "../providers/backup/drill/objects.ts";
-import { programCopyScript, programProbe } from "../providers/backup/drill/programs.ts";
-import { opennessProbe, sandboxScript } from "../providers/backup/drill/sandbox-script.ts";
+} from "../providers/cluster/drill/boot-scripts.ts";
+import { objectsProbe } from "../providers/cluster/drill/objects.ts";
+import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
+import { opennessProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
 import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/backup/restore/script.ts";
 import { roomProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import { budgetProbe } from "../providers/cluster/api/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/cluster/api/drain-script.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
+import { endpointScript, leaseScript } from "../providers/cluster/api/endpoint-scripts.ts";
 import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
 import { proofProbe } from "../providers/cluster/api/progress.ts";
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
@@ -52,7 +53,7 @@ import {
   secretCertificatesProbe,
 } from "../providers/cluster/host/certificates.ts";
 import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
-import { keptProbe } from "../providers/cluster/host/kept-copies.ts";
+import { keptProbe, keptTextsProbe } from "../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
 import { identityProbe } from "../providers/cluster/host/probe.ts";
 import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
@@ -74,10 +75,8 @@ import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
 import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { keptTextsProbe } from "../providers/resources/master-return/collect.ts";
 import { knockScript, resolveScript } from "../providers/resources/master-return/new-machine/apply-first-start.ts";
-import { firstStartCommands, firstStartScript } from "../providers/resources/master-return/new-machine/first-start.ts";
-import { endpointScript, leaseScript } from "../providers/resources/service-endpoints/apply.ts";
+import { firstStartCommands, firstStartScript } from "../providers/cluster/master/first-start.ts";
 
 const sampleRun = { directory: "/backup", run: "120000-abcdef", date: "20260101" };
 const sampleHash = "a".repeat(64);

@@ -9,13 +9,14 @@ import {
   waitingOrder,
 } from "../providers/engine/lifecycle/declared-resources.ts";
 import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
-import type { Inputs, Outputs } from "../providers/engine/lifecycle/resource-definition.ts";
+import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
 import { type Driver, Session } from "../providers/engine/lifecycle/session.ts";
-import { resourceLabel } from "../providers/engine/model/inputs.ts";
+import { type Inputs, type Outputs, resourceLabel } from "../providers/engine/model/inputs.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { type Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { CapturedPages } from "./pages.ts";
 
 export interface ResourceState {
@@ -66,7 +67,7 @@ type Provider = Required<pulumi.dynamic.ResourceProvider<Inputs, Outputs>>;
 /** Properties travel between the engine and a provider as JSON. */
 const transferred = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 
-const labelOf = ({ kind, inputs }: DeclaredResource): string => resourceLabel(kind, inputs);
+const labelOf = ({ kind, inputs }: DeclaredResource<ResourceKind>): string => resourceLabel(kind, inputs);
 
 function openSession(
   settings: Settings,
@@ -74,7 +75,7 @@ function openSession(
   plansDrift: boolean,
 ): { session: Session; pages: CapturedPages } {
   const pages = new CapturedPages(settings.backup.archive, { plansDrift });
-  return { session: new Session(settings, driver, { pages }), pages };
+  return { session: new Session(retirementChain, settings, driver, { pages }), pages };
 }
 
 /** @param plansDrift it is the refresh of an `up`, and not the command `refresh` */
@@ -82,7 +83,7 @@ export async function refreshState(state: StackState, driver: Driver, plansDrift
   if (state.settings === undefined) return state;
   const { session } = openSession(state.settings, driver, plansDrift);
   const resources = { ...state.resources };
-  for (const resource of declaredResources(state.settings)) {
+  for (const resource of declaredResources(retirementChain, state.settings)) {
     const stored = resources[labelOf(resource)];
     if (stored === undefined) continue;
     const provider = engineProvider(resource.kind, () => session) as Provider;
@@ -96,12 +97,13 @@ export async function refreshState(state: StackState, driver: Driver, plansDrift
 }
 
 /** The resources in groups that run at the same time. */
-function inWaves(settings: Settings): DeclaredResource[][] {
+function inWaves(settings: Settings): DeclaredResource<ResourceKind>[][] {
   const depth = new Map<string, number>();
-  for (const [label, earlier] of waitingOrder(settings))
+  for (const [label, earlier] of waitingOrder(retirementChain, settings))
     depth.set(label, Math.max(-1, ...earlier.map((other) => depth.get(other) ?? 0)) + 1);
-  const waves: DeclaredResource[][] = [];
-  for (const resource of declaredResources(settings)) (waves[depth.get(labelOf(resource)) ?? 0] ??= []).push(resource);
+  const waves: DeclaredResource<ResourceKind>[][] = [];
+  for (const resource of declaredResources(retirementChain, settings))
+    (waves[depth.get(labelOf(resource)) ?? 0] ??= []).push(resource);
   return waves.filter((wave) => wave.length > 0);
 }
 
@@ -123,7 +125,7 @@ class Pass {
     return this.refusal !== "" || this.error !== "" || this.#options.isKilled();
   }
 
-  async register(resource: DeclaredResource): Promise<void> {
+  async register(resource: DeclaredResource<ResourceKind>): Promise<void> {
     const { isPreview, isKilled, targets } = this.#options;
     const label = labelOf(resource);
     if (isKilled() || targets?.includes(label) === false) return;

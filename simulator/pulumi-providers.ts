@@ -1,5 +1,6 @@
 /** The product's providers with the simulated driver. The real engine loads this file in a `SimulatedProject`. */
 import { createProviders } from "../providers/engine/lifecycle/provider.ts";
+import { resourceChain, retirementChain } from "../providers/resources/chain.ts";
 import { type StepObserver, simulatedDriver } from "./driver/driver.ts";
 import { SimulatedProject } from "./pulumi-project.ts";
 
@@ -19,4 +20,4 @@ const observer: StepObserver = {
   requireEngine: () => undefined,
 };
 
-export const simulatedProviders = createProviders(simulatedDriver(cluster, observer));
+export const simulatedProviders = createProviders(resourceChain, retirementChain, simulatedDriver(cluster, observer));

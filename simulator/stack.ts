@@ -8,6 +8,7 @@ import { Session } from "../providers/engine/lifecycle/session.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import { type Settings, checkSettings } from "../providers/formats/settings.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { type HostEntry, type HostList, type StackConfig, configFor, hostLists, linesOf, listsFor } from "./config.ts";
 import { changesCluster, describeStep } from "./describe.ts";
 import { simulatedDriver } from "./driver/driver.ts";
@@ -179,7 +180,7 @@ export class Stack {
   #runCommand<T>(command: (session: Session) => Promise<T>, probes: UpOptions["probes"]): Promise<T> {
     const simulated = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
     const driver = { ...simulated, probes: { ...simulated.probes, ...probes?.(simulated.probes) } };
-    const session = new Session(checkSettings({ ...this.config }), driver);
+    const session = new Session(retirementChain, checkSettings({ ...this.config }), driver);
     return command(session).finally(() => session.close());
   }
 

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { planBalancer } from "../providers/actions/pools/plan.ts";
 import { planStaticPods } from "../providers/actions/static-pods/plan.ts";
 import { planBackups } from "../providers/backup/plan.ts";
+import { withdrawCommands } from "../providers/cluster/api/endpoint-scripts.ts";
 import { decideRemovals } from "../providers/cluster/etcd/quorum.ts";
 import { canSetState } from "../providers/cluster/haproxy/server-state.ts";
-import { type ServiceFacts, isReachable } from "../providers/cluster/host/facts.ts";
+import type { ServiceFacts } from "../providers/cluster/host/facts.ts";
 import { withLeaving, withRetired, withStaying } from "../providers/engine/model/change-edits.ts";
 import {
   leavingHostNames,
@@ -14,9 +16,11 @@ import {
 } from "../providers/engine/model/change-hosts.ts";
 import { memberOfHost, membersFitting, observedMembers } from "../providers/engine/model/members.ts";
 import { clusterPlans } from "../providers/engine/model/planner.ts";
+import { mastersAwaitingRestart } from "../providers/engine/model/restart-reasons.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Change, Planner, World } from "../providers/engine/model/world.ts";
 import { diffOf, editsOfStep } from "../providers/engine/pages/steps.ts";
+import { isReachable } from "../providers/formats/facts.ts";
 import { HaproxyConfig } from "../providers/formats/haproxy/config.ts";
 import { type Role, addressesOf, asMasters } from "../providers/formats/roles.ts";
 import type { Settings } from "../providers/formats/settings.ts";
@@ -26,11 +30,10 @@ import { planControllers } from "../providers/resources/controllers/plan.ts";
 import { planMembership } from "../providers/resources/etcd-membership/plan.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { planFlannel } from "../providers/resources/flannel-network/plan.ts";
-import { planBalancer } from "../providers/resources/load-balancer-pool/plan.ts";
-import { mastersAwaitingRestart, planMasterConfig } from "../providers/resources/master-config/plan.ts";
+import { planMasterConfig } from "../providers/resources/master-config/plan.ts";
 import { planDrain } from "../providers/resources/node-drain/plan.ts";
 import { planNodeRemoval } from "../providers/resources/node-removal/plan.ts";
-import { planEndpoints, withdrawCommands } from "../providers/resources/service-endpoints/plan.ts";
+import { planEndpoints } from "../providers/resources/service-endpoints/plan.ts";
 import { chainPlanners } from "./support/chain-planners.ts";
 import { judgeInTexts as judge } from "./support/preflight.ts";
 import {

@@ -158,3 +158,18 @@ test("each section of the refusals has a file or folder of its name in Preflight
     [],
   );
 });
+
+test("the layers above cluster/ use its names for OpenShift's paths, manifests and ports", () => {
+  const spelledOut =
+    /\/etc\/(?:origin\/|etcd)|\/var\/lib\/etcd|^(?:apiserver|controller|etcd)\.yaml$|^(?:2379|2380|844[34])$/;
+  const found: string[] = [];
+  for (const [file, source] of sources) {
+    const visit = (node: ts.Node): void => {
+      const isLiteral = ts.isLiteralExpression(node) || ts.isTemplateLiteralToken(node);
+      if (isLiteral && spelledOut.test(node.text)) found.push(`${file}: ${node.text}`);
+      ts.forEachChild(node, visit);
+    };
+    if (/^providers\/(?:engine|backup|actions|checks|resources)\//.test(file)) visit(source);
+  }
+  assert.deepEqual(found, []);
+});

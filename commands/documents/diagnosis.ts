@@ -1,23 +1,24 @@
 /** How a cluster stands, and which of its masters could be retired now. */
 import { z } from "zod";
 import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-drills.ts";
-import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/cluster/haproxy/server-state.ts";
-import { type HostAddresses, isReachable } from "../../providers/cluster/host/facts.ts";
+import { isServerUp, switchableLines } from "../../providers/cluster/haproxy/server-state.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
 import { allWithRole, hostNamesOf } from "../../providers/engine/model/change-hosts.ts";
 import { formatFault, healthParts } from "../../providers/engine/model/health/fault.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
+import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
 import { etcdNow } from "../../providers/engine/pages/cluster-status.ts";
 import { outlineOf } from "../../providers/engine/pages/outline.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
+import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
 import { acknowledgeLine, missingRisks, refusalTexts, unlessRefused } from "../../providers/formats/text/refusal.ts";
-import { changeBasis } from "../../providers/resources/chain.ts";
+import { changeBasis, retirementChain } from "../../providers/resources/chain.ts";
 import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
 import { findingsSchema } from "./findings.ts";
 
@@ -120,7 +121,7 @@ function retirementSeconds(
   before: HostAddresses,
   secondsOf: (step: Step) => number,
 ): number {
-  const parts = declaredResources(change.settings).map(({ kind, inputs }) => ({
+  const parts = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({
     type: kind.type,
     beside: kind.beside,
     steps: kind.plan(world, change, inputs),

@@ -6,13 +6,13 @@ import {
   formatDifference,
   formatDifferenceFix,
 } from "../../providers/checks/master-comparison/compare.ts";
-import { ifKnown } from "../../providers/cluster/host/facts.ts";
 import { kubeletCertificatePaths } from "../../providers/cluster/master/certificate-summary.ts";
 import { type ItemName, comparedItems } from "../../providers/cluster/master/compared-items.ts";
 import { formatFault } from "../../providers/engine/model/health/fault.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { countedNoun, daysBetween, firstItems } from "../../providers/engine/pages/layout.ts";
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
+import { ifKnown } from "../../providers/formats/facts.ts";
 import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
 
 export const findingsSchema = z.object({

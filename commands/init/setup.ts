@@ -1,11 +1,11 @@
 /** Works out a stack's configuration from an inventory and its hosts, and tells what it could not take over. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { isReachable } from "../../providers/cluster/host/facts.ts";
 import { defaultLogIn } from "../../providers/cluster/inventory/collect-default.ts";
 import { askForInventory } from "../../providers/cluster/inventory/collect.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/notes.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
+import { isReachable } from "../../providers/formats/facts.ts";
 import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";

@@ -4,8 +4,9 @@
  * - etcd's CA goes to the group's first staying host; OpenShift's serial to every staying master, as the vendor asks
  */
 import type { ArchivedAuthority, AuthorityName } from "../cluster/archive/archived-ca.ts";
-import { type HostAddresses, isReachable } from "../cluster/host/facts.ts";
+import { authorityDetails } from "../cluster/master/ca-transfer.ts";
 import type { AuthorityFacts, MasterFacts } from "../cluster/master/facts.ts";
+import { masterPaths } from "../cluster/paths.ts";
 import { onlyLeavingAs, withLeaving } from "../engine/model/change-edits.ts";
 import {
   allWithRole,
@@ -18,31 +19,10 @@ import {
 import { identityOf } from "../engine/model/identity.ts";
 import { nobodyLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
+import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hostsInGroupOrder } from "../formats/inventory/files.ts";
-import type { Role } from "../formats/roles.ts";
 import { unlessRefused } from "../formats/text/refusal.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
-
-export const authorityDetails: Readonly<
-  Record<AuthorityName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
-> = {
-  openshift: {
-    what: "OpenShift's CA (ca.serial.txt)",
-    role: "master",
-    serial: /\/ca\.serial\.txt$/,
-    group: "masters",
-    trust: "/etc/origin/master/ca.crt",
-    copied: "ca.serial.txt",
-  },
-  etcd: {
-    what: "etcd's CA (/etc/etcd/ca)",
-    role: "etcd",
-    serial: /\/etcd\/ca\/serial$/,
-    group: "etcd",
-    trust: "/etc/etcd/ca.crt",
-    copied: "/etc/etcd/ca and /etc/etcd/generated_certs",
-  },
-};
 
 /** One copy of an authority, on a host or in an archive of that host. */
 export interface Holding extends AuthorityFacts {
@@ -150,7 +130,7 @@ function newSerial(world: World, change: Change): Holding[] {
   const day = Math.floor(facts.identity.time / 86_400);
   const serial = (day * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
   const digest = sha256Hex(`${serial}\n`);
-  const path = "/etc/origin/master/ca.serial.txt";
+  const path = masterPaths.caSerial;
   return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }
 

@@ -1,13 +1,13 @@
 /** The reasons to refuse the hand-over of a certificate authority. */
-import { ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { authorityDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving } from "../engine/model/change-hosts.ts";
 import { nobodyLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
 import { Refusal, withoutDoubles } from "../formats/text/refusal.ts";
 import {
   type Custody,
   type Holding,
-  authorityDetails,
   changeForAuthority,
   doubledAuthorities,
   hasCertificateAndKey,

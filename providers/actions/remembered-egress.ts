@@ -1,12 +1,12 @@
 /** Remembers the egress settings of a retired master, and decides which of them a return puts back. */
 import type { EgressFacts } from "../cluster/api/egress.ts";
 import type { HostEgress } from "../cluster/api/host-egress.ts";
-import { ifKnown } from "../cluster/host/facts.ts";
 import { type Ledger, operationsOn, withOperations } from "../engine/ledger/ledger.ts";
 import { leavesAs } from "../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../engine/model/identity.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
+import { ifKnown } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
 /** An empty HostSubnet overwrites nothing: it may be a new one, which an unfinished return has not restored yet. */

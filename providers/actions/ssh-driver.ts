@@ -1,53 +1,46 @@
 /** The driver for a real cluster: scripts over SSH, and the files of this machine. */
 import { orLaterBackup } from "../backup/apply-archive.ts";
+import { probeProfile } from "../backup/collect-compared-files.ts";
 import { lookAtCredentials } from "../backup/collect-credentials.ts";
 import { orLaterSnapshot } from "../backup/collect-later-snapshot.ts";
 import { flawOfDrill } from "../backup/drill/collect.ts";
 import { lookAtNewMachine } from "../backup/new-machine/collect.ts";
 import { archivedAuthorities } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
-import {
-  probeHostCertificates,
-  probePendingRequests,
-  probeSecretCertificates,
-} from "../checks/collect-certificates.ts";
-import { probeSdnPods } from "../checks/collect-sdn.ts";
-import { probeEgress, probeStorage } from "../checks/dependents/collect.ts";
-import { probeClusterLeftovers, probeHostLeftovers, probeSearchedNode } from "../checks/leftovers/collect.ts";
-import { probeKeptFiles } from "../checks/list-of-masters/undeclared/collect.ts";
-import { probeProfile } from "../checks/master-comparison/collect.ts";
+import { askForRoom, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { clusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe } from "../cluster/api/probe.ts";
 import { probeCredentials } from "../cluster/credentials/collect.ts";
 import { balancerFacts } from "../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../cluster/haproxy/probe.ts";
-import { probeMachine } from "../cluster/host/collect-machine.ts";
-import type { Unreachable } from "../cluster/host/facts.ts";
+import {
+  probeHostCertificates,
+  probeHostsFile,
+  probeKeptFiles,
+  probeKeptTexts,
+  probeMachine,
+  probePendingRequests,
+  probeSecretCertificates,
+} from "../cluster/host/collect.ts";
 import { largestFile } from "../cluster/host/framed-output.ts";
-import { askForInventory } from "../cluster/inventory/collect.ts";
+import { askForInventory, askGit, compareInAnsible, readKeptCopies } from "../cluster/inventory/collect.ts";
+import { probeClusterLeftovers, probeHostLeftovers, probeSearchedNode } from "../cluster/leftovers/collect.ts";
 import { masterFacts, nodeFacts } from "../cluster/master/facts.ts";
 import { masterProbe, nodeProbe } from "../cluster/master/probe.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
-import type { Driver } from "../engine/lifecycle/session.ts";
-import type { StepAction } from "../engine/lifecycle/step-context.ts";
+import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
 import { wasLastRunInterrupted } from "../engine/lifecycle/transcript-end.ts";
 import { nodeNames } from "../engine/model/identity.ts";
-import type { Steps } from "../engine/model/step.ts";
 import type { LocalFacts } from "../engine/model/world.ts";
+import type { Unreachable } from "../formats/facts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
 import { lockAll } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
-import { compareInAnsible } from "../resources/ansible-inventory/collect-ansible-check.ts";
-import { askGit, readKeptCopies } from "../resources/ansible-inventory/collect-git.ts";
-import { stepActions } from "../resources/chain.ts";
-import { probeKeptTexts } from "../resources/master-return/collect.ts";
-import { askForRoom } from "./drain/collect-capacity.ts";
 import { askForBudgets } from "./drain/collect-pdbs.ts";
 import { surveyThrough } from "./etcd/collect.ts";
-import { probeHostsFile } from "./hosts-file/collect.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
   const options = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
@@ -106,7 +99,7 @@ const probes: Probes = {
 export const sshDriver: Driver = {
   clock: { now: () => Date.now(), sleep: waitSeconds },
   probes,
-  apply: (context, step) => (stepActions[step.do] as StepAction<keyof Steps>).apply(context, step),
+  apply: (context, step) => actionOf(step, context.session.chain).apply(context, step),
   connect: (settings, say) => new Connections(settings, say),
   lock: lockAll,
   openRecord: (archive, run, say) => new RunRecord(archive, run, say),

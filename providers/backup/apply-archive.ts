@@ -20,19 +20,18 @@ import {
 import { probeDestroyableFiles } from "../cluster/credentials/collect.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { pathsBeyond } from "../cluster/master/pod-mounts.ts";
-import type { LocalProbes } from "../engine/lifecycle/probes.ts";
+import type { StoredFile } from "../engine/lifecycle/probes.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { hostOfChange } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { serialFiles } from "../formats/archive-entries.ts";
 import { type BackupKind, type BackupPlace, backupPlace } from "../formats/backup-names.ts";
-import { awaitValues } from "../formats/collections.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
+import type { Encryption } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver } from "./after-hand-over.ts";
 import { laterSetName } from "./sets.ts";
-import type { Encryption } from "./store/encrypt.ts";
-import { RawJson, type StoredFile } from "./store/local-archive.ts";
+import { RawJson } from "./store/local-archive.ts";
 import { type ArrivedFile, megabytes, receiveFile } from "./store/receive.ts";
 import { storedFileSchema, successorOfLost } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
@@ -280,11 +279,3 @@ const archiveManifest = storedFileSchema.extend({ files: z.number() });
 
 export const orLaterBackup = async (record: StoredFile, kind: ArchiveOptions["kind"]): Promise<StoredFile> =>
   (await successorOfLost(record, kind, archiveManifest)) ?? record;
-
-/** The same records by host, each lost one replaced by a later backup of that host, if there is one. */
-export const withLaterArchives = (
-  records: unknown,
-  kind: ArchiveOptions["kind"],
-  probes: LocalProbes,
-): Promise<Record<string, StoredFile>> =>
-  awaitValues((records ?? {}) as Record<string, StoredFile>, (record) => probes.orLaterBackup(record, kind));

@@ -3,10 +3,22 @@ import { posix } from "node:path";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
 import type { ItemFiles } from "../cluster/master/configured-files.ts";
 import { pathsBeyond } from "../cluster/master/pod-mounts.ts";
-import { type FileContents, type ProfileQuery, hashOfSecret } from "../cluster/master/profile.ts";
+import {
+  type FileContents,
+  type ProfileFacts,
+  type ProfileQuery,
+  hashOfSecret,
+  parseProfile,
+  profileProbe,
+} from "../cluster/master/profile.ts";
+import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../formats/archive-entries.ts";
 import { mapValues } from "../formats/collections.ts";
+import type { Unknown } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
+import { withoutQuotedOutput } from "../formats/text/quote.ts";
+import { messageOf } from "../formats/text/refusal.ts";
+import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
 import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";
 import { openingBy } from "./store/open-archive.ts";
@@ -50,4 +62,25 @@ export async function readArchivedContents(
     certificates: mapValues(certificates, (source) => summarizeCertificates(bytesOf(source).toString("latin1"))),
     hashes: mapValues(secrets, (source) => hashOfSecret(bytesOf(source))),
   };
+}
+
+/** Never throws. */
+export async function probeProfile(
+  { settings }: ProbeContext,
+  host: RemoteHost,
+  query: ProfileQuery,
+): Promise<ProfileFacts | Unknown> {
+  const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
+  const facts = await askOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
+  // the last lines of an answer that broke off may hold hashes
+  if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
+  if (query.restored === undefined) return facts;
+  return readArchivedContents(query, query.restored, settings).then(
+    ({ certificates, hashes }) => ({
+      ...facts,
+      certificates: { ...facts.certificates, ...certificates },
+      hashes: { ...facts.hashes, ...hashes },
+    }),
+    (error: unknown) => ({ unknown: messageOf(error) }),
+  );
 }

@@ -11,11 +11,11 @@ import {
 } from "../cluster/credentials/paths.ts";
 import { missingFilesScript, parseChosen, usableHomesScript } from "../cluster/credentials/restore-scripts.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
-import { type FileFacts, type Unknown, fileFromBytes } from "../cluster/host/facts.ts";
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ReturningMaster } from "../engine/model/change-hosts.ts";
+import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
 import { sh } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
@@ -29,7 +29,7 @@ import { openingBy } from "./store/open-archive.ts";
 const essentials = [
   masterPaths.masterConfig,
   ...["master.server.key", "master.etcd-client.key", "openshift-master.kubeconfig"].map(
-    (file) => `/etc/origin/master/${file}`,
+    (file) => `${masterPaths.masterFolder}/${file}`,
   ),
 ];
 
@@ -50,7 +50,10 @@ export async function lookAtCredentials(
   const isNamed = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
-  const needed = [...essentials, ...(roles.includes("etcd") ? ["/etc/etcd/peer.key", "/etc/etcd/server.key"] : [])];
+  const needed = [
+    ...essentials,
+    ...(roles.includes("etcd") ? ["peer.key", "server.key"].map((file) => `${masterPaths.etcdFolder}/${file}`) : []),
+  ];
   const candidates = [...new Set([...needed, ...archives.flatMap(({ listed }) => listed)])].filter(
     (path) => (isNamed(path) || isSearchedPath(table, path)) && !/[\0-\x1f\ufffd]/.test(path),
   );

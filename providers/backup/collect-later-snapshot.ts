@@ -2,8 +2,7 @@
 import { basename, dirname } from "node:path";
 import { z } from "zod";
 import type { StoredSnapshot } from "../engine/lifecycle/probes.ts";
-import type { Rehearsal } from "../resources/etcd-snapshot/apply-test-restore.ts";
-import type { SnapshotRecord } from "../resources/etcd-snapshot/apply.ts";
+import type { Rehearsal, SnapshotRecord } from "./snapshot-record.ts";
 import { storedFileSchema, successorOfLost } from "./store/stored-sets.ts";
 
 const snapshotManifest = storedFileSchema.extend({

@@ -1,17 +1,18 @@
 /** Which hosts are in service. The archive of any other must not displace the one that has its keys. */
-import { ifReachable, isReachable } from "../cluster/host/facts.ts";
 import { type MasterFacts, runsEtcd } from "../cluster/master/facts.ts";
+import { apiPod } from "../cluster/paths.ts";
 import { withStaying } from "../engine/model/change-edits.ts";
 import { leavesAs, leavingAs, stayingAs, stayingHosts } from "../engine/model/change-hosts.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Role, withRole } from "../formats/roles.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 /** The archive of an empty or retired machine would become its host's newest, and push the good ones out. */
 const servesAs = (role: Role, facts: MasterFacts): boolean =>
   role === "master"
-    ? facts.files.masterConfig !== undefined && facts.pods.includes("apiserver.yaml")
+    ? facts.files.masterConfig !== undefined && facts.pods.includes(apiPod.manifest)
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
 /** The leaving hosts that answer and are out of service. They may have lost keys, so none of their archives expires. */
@@ -23,7 +24,7 @@ export const leavingOutOfService = (world: World, change: Change): string[] =>
 
 /** A master whose credentials were destroyed, or an empty machine: it could not be restored from a new archive. */
 export const isEmptiedMaster = (facts: MasterFacts): boolean =>
-  facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes("apiserver.yaml");
+  facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes(apiPod.manifest);
 
 /**
  * The change with only those masters and members that answer and are in service, and a sentence for each other one.

@@ -1,12 +1,13 @@
 /** Plans the backups of the masters. */
 import { masterContent, tarSkipsVolumes } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
-import { isReachable } from "../cluster/host/facts.ts";
 import { mountsOf, pathsBeyond } from "../cluster/master/pod-mounts.ts";
+import { masterPaths } from "../cluster/paths.ts";
 import { leavesAs, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import { leavingMasterFacts } from "../engine/model/planner.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
+import { isReachable } from "../formats/facts.ts";
 import { isEmptiedMaster } from "./in-service.ts";
 
 declare module "../engine/model/step.ts" {
@@ -40,7 +41,7 @@ export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
   do: "backup",
   what: "etcd-config",
   host,
-  title: "back up /etc/etcd on its own",
+  title: `back up ${masterPaths.etcdFolder} on its own`,
 });
 
 export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {

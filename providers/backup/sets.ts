@@ -1,4 +1,5 @@
 /** Sets of backups: the files that one run has left on this machine. */
+import { masterPaths } from "../cluster/paths.ts";
 import { type BackupKind, backupRunIn, namePattern } from "../formats/backup-names.ts";
 import { groupBy } from "../formats/collections.ts";
 import { escapeControls, firstOfList } from "../formats/text/quote.ts";
@@ -65,7 +66,7 @@ export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: n
 const neededToBoot = {
   "etcd-snapshot": "snapshot of etcd",
   master: "archive of a master",
-  "etcd-config": "archive of a member's /etc/etcd",
+  "etcd-config": `archive of a member's ${masterPaths.etcdFolder}`,
 } as const;
 
 /** What a set lacks to be booted, in words; empty for a complete one. */

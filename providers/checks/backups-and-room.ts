@@ -1,8 +1,8 @@
 /** The backups need room on the hosts and on this machine, a usable key if they are encrypted, and namespaces if they are booted. */
-import { isReachable } from "../cluster/host/facts.ts";
 import { allWithRole } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { sumOf } from "../formats/collections.ts";
+import { isReachable } from "../formats/facts.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;

@@ -1,9 +1,9 @@
 /** Staying hosts that are broken. Each gets one refusal; other checks keep quiet about its consequences. */
 import { type ObservedMember, decideRemovals } from "../cluster/etcd/quorum.ts";
-import { type HostAddresses, isReachable } from "../cluster/host/facts.ts";
 import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
+import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { isEtcdApart } from "../formats/roles.ts";
 import { missingRisks, unlessRefused } from "../formats/text/refusal.ts";
 

@@ -1,7 +1,6 @@
 /** A certificate authority on a leaving host must reach a host that stays. */
 import {
   type Custody,
-  authorityDetails,
   authorityLost,
   changeForAuthority,
   custodyOf,
@@ -9,11 +8,12 @@ import {
   keepersOf,
 } from "../actions/ca-holders.ts";
 import { refuseDistrusted, refuseHandOver } from "../actions/ca-refusals.ts";
-import { isReachable } from "../cluster/host/facts.ts";
+import { authorityDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
 import { nobodyLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
+import { isReachable } from "../formats/facts.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
 

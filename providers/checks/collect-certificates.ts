@@ -1,22 +1,12 @@
 /** Finds the certificates that expire soon, on all declared hosts, and the certificate requests that are pending. */
-import {
-  type CertificateList,
-  type PendingRequest,
-  type PendingRequests,
-  type StoredCertificate,
-  hostCertificatesProbe,
-  parseCertificateList,
-  parsePendingRequests,
-  pendingRequestsProbe,
-  secretCertificatesProbe,
-} from "../cluster/host/certificates.ts";
-import { type Unknown, ifReachable } from "../cluster/host/facts.ts";
+import type { CertificateList, PendingRequest, StoredCertificate } from "../cluster/host/certificates.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "../cluster/master/configured-files.ts";
 import type { LookAccess } from "../engine/lifecycle/fact-access.ts";
 import type { World } from "../engine/model/world.ts";
+import { type Unknown, ifReachable } from "../formats/facts.ts";
 import { addressesOf } from "../formats/roles.ts";
 import { escapeControls } from "../formats/text/quote.ts";
-import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
+import type { RemoteHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 
 export const expiryWarningDays = 90;
@@ -35,17 +25,6 @@ export interface CertificateReport {
   /** What could not be checked, and why. */
   readonly unchecked: readonly string[];
 }
-
-const listing = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
-
-export const probeHostCertificates = (host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown> =>
-  askOrUnknown(host, hostCertificatesProbe(more), listing("certificates"), parseCertificateList);
-
-export const probeSecretCertificates = (host: RemoteHost): Promise<CertificateList | Unknown> =>
-  askOrUnknown(host, secretCertificatesProbe(), listing("the certificates in Secrets"), parseCertificateList);
-
-export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests | Unknown> =>
-  askOrUnknown(host, pendingRequestsProbe(), listing("certificate requests"), parsePendingRequests);
 
 async function listCertificatesOf(
   host: RemoteHost,

@@ -1,5 +1,5 @@
 /** Reports masters that are degraded or cordoned, and refuses a change that needs controllers when none would run. */
-import { ifReachable } from "../cluster/host/facts.ts";
+import { uncordonCommand } from "../cluster/commands.ts";
 import { controllersPod } from "../cluster/paths.ts";
 import {
   adoptedMasters,
@@ -13,7 +13,7 @@ import { type MasterFault, formatFault } from "../engine/model/health/fault.ts";
 import { cordonedMasters, findMasterFaults } from "../engine/model/health/health.ts";
 import { nodeNameOf } from "../engine/model/identity.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { sh } from "../formats/text/quote.ts";
+import { ifReachable } from "../formats/facts.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 export const checkDegradedMasters: PreflightCheck = (world, change) => {
@@ -46,8 +46,7 @@ export const checkCordonedMasters: PreflightCheck = (world, change) => {
   if (cordoned.length === stayingMasters(change).length) return {};
   return {
     left: cordoned.map(
-      (name) =>
-        `${name} is cordoned: to schedule pods on it, run \`${sh`oc adm uncordon ${nodeNameOf(name, change)}`}\``,
+      (name) => `${name} is cordoned: to schedule pods on it, run \`${uncordonCommand(nodeNameOf(name, change))}\``,
     ),
   };
 };

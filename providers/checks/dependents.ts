@@ -1,6 +1,6 @@
 /** Reports what depends on each host that is being retired, and refuses an unacknowledged loss. */
+import { isCordonedOrOutOfPool } from "../actions/drain/node-status.ts";
 import { formatTakenIp, planEgressRestore } from "../actions/remembered-egress.ts";
-import { ifReachable } from "../cluster/host/facts.ts";
 import { isManifestDisabled } from "../cluster/master/facts.ts";
 import { controllersPod } from "../cluster/paths.ts";
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../engine/ledger/ledger.ts";
@@ -12,9 +12,9 @@ import { hasMember } from "../engine/model/members.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, isBeyondDraining } from "../engine/model/world.ts";
 import { groupBy } from "../formats/collections.ts";
+import { ifReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { isCordonedOrOutOfPool } from "../resources/node-drain/plan.ts";
 import { findDependents, hostsToCheck } from "./dependents/dependents.ts";
 
 /** The hosts whose retirement an earlier run has accepted. */

@@ -1,11 +1,13 @@
 /** Credentials are destroyed only on the very machine that left, once it is out of the cluster and switched off. */
-import { isReachable } from "../cluster/host/facts.ts";
+import type { RetiredAs } from "../cluster/credentials/table.ts";
 import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
-import { isLeaving, leavingHosts } from "../engine/model/change-hosts.ts";
+import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
+import { isLeaving, leavesAs, leavingHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { successorOf } from "../engine/model/declared-hosts.ts";
 import { membersFitting, stayingEtcd } from "../engine/model/members.ts";
 import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
+import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
 export interface DestructionFacts {
@@ -30,7 +32,7 @@ function ofBalancer(name: string, { world }: DestructionFacts): string | undefin
   if (facts === undefined) return undefined;
   if (!isReachable(facts)) return `its load balancer could not be checked (${facts.unreachable})`;
   const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
-  return file && `its haproxy uses files in /etc/origin or /etc/etcd, according to ${file.path}`;
+  return file && `its haproxy uses files in /etc/origin or ${masterPaths.etcdFolder}, according to ${file.path}`;
 }
 
 /** It is the one that left, and no other that is in use. */
@@ -76,7 +78,7 @@ function ofCluster(name: string, { world, change }: DestructionFacts): string | 
   return serves ? "its API is still among the addresses of the kubernetes service" : undefined;
 }
 
-const controlPlaneManifests = ["apiserver.yaml", "controller.yaml", "etcd.yaml"];
+const controlPlaneManifests = [apiPod.manifest, controllersPod.manifest, etcdPod.manifest];
 
 function ofHost(facts: MasterFacts): string | undefined {
   const { pods, listeners, nodeService } = facts;
@@ -87,4 +89,10 @@ function ofHost(facts: MasterFacts): string | undefined {
   return nodeService !== undefined && (nodeService.active || nodeService.enabled)
     ? `its node service ${nodeService.unit} is not off`
     : undefined;
+}
+
+export function retiredAs(host: string, change: Change): RetiredAs {
+  if (leavesAs(host, change, "master")) return "master";
+  if (leavesAs(host, change, "node")) return "node";
+  return staysAs(host, change, "master") ? "staying master" : "etcd";
 }

@@ -1,5 +1,5 @@
 /** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet. */
-import { podsToMove } from "../actions/drain/applications.ts";
+import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
   budgetInWords,
   firstFew,
@@ -9,17 +9,17 @@ import {
   namespacedName,
   rehearseDrain,
 } from "../actions/drain/dry-run.ts";
+import { isCordonedOrOutOfPool, nodeStanding, nodeStandingInWords } from "../actions/drain/node-status.ts";
 import type { PodFacts } from "../cluster/api/facts.ts";
-import { isReachable } from "../cluster/host/facts.ts";
+import { etcdPod } from "../cluster/paths.ts";
 import { leavesAs, leavingAs, leavingHostNames } from "../engine/model/change-hosts.ts";
 import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, isAcceptedGone, isBeyondDraining } from "../engine/model/world.ts";
+import { isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
-import { nodesToDrain } from "../resources/node-drain/plan-nodes.ts";
-import { isCordonedOrOutOfPool, nodeStanding, nodeStandingInWords } from "../resources/node-drain/plan.ts";
 
 /** A host that is gone is not drained, but its bare pods are lost all the same. */
 export const checkDrains: PreflightCheck = (world, change) => {
@@ -158,7 +158,7 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
     const facts = world.hosts[name];
     if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
     const hasPods =
-      leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes("etcd.yaml"));
+      leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes(etcdPod.manifest));
     if (facts.listeners.length === 0 || !hasPods) return [];
     return new Refusal(
       "node-service-stopped",

@@ -1,6 +1,4 @@
 /** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
-import type { ClusterNode } from "../cluster/api/facts.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../cluster/host/facts.ts";
 import {
   type Identity,
   type Ledger,
@@ -25,10 +23,10 @@ import {
   staysAs,
 } from "../engine/model/change-hosts.ts";
 import { hostsOfMembers } from "../engine/model/identity.ts";
-import { memberOfHost, membersFitting, stayingEtcd } from "../engine/model/members.ts";
+import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
 import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
-import { canonicalAddress } from "../formats/addresses.ts";
 import { mapValues } from "../formats/collections.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { unlessRefused } from "../formats/text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
@@ -183,28 +181,3 @@ export const releaseIdentities = (
 /** A master that the last `up` did not have: what is known under its name is of one that left. */
 export const isNewMaster = (name: string, change: Change, before: HostAddresses | undefined): boolean =>
   before !== undefined && staysAs(name, change, "master") && !(name in before);
-
-/** What the cluster has of a host that may leave. */
-export interface ClusterTrace {
-  /** Ids of the members of etcd that fit it. */
-  readonly members: readonly string[];
-  readonly node: ClusterNode | undefined;
-  /** Its API is among the addresses of the kubernetes service. */
-  readonly serves: boolean;
-}
-
-export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
-  const { cluster } = world;
-  const list = stayingEtcd(world, change)?.etcd.members ?? [];
-  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
-  return {
-    members: membersFitting(name, change, list).map(({ id }) => id),
-    node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
-    serves:
-      isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),
-  };
-}
-
-/** The cluster or etcd could not be asked; other checks refuse that, or wait. */
-export const isTraceUnknown = (world: World, change: Change): boolean =>
-  !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;

@@ -2,8 +2,7 @@
  * The inventory must be understood and list every master that is adopted with the cluster or for another. All else
  * gives notes.
  */
-import { leavesAsNode } from "../actions/inventory/leaving.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { editedInventory, leavesAsNode, varsOfLeaving } from "../actions/inventory/leaving.ts";
 import { hostPatterns, linesNaming } from "../cluster/host/patterns.ts";
 import { type InventoryFacts, inventoryPlace } from "../cluster/inventory/facts.ts";
 import { renameCommand, straysWithHosts } from "../cluster/inventory/ignored-files.ts";
@@ -21,12 +20,11 @@ import { identityOf } from "../engine/model/identity.ts";
 import { nobodyLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { templatedHosts } from "../formats/inventory/model/host-names.ts";
 import { escapeControls, firstOfList } from "../formats/text/quote.ts";
 import { Refusal, refusalTexts, unlessRefused } from "../formats/text/refusal.ts";
-import { notesOnReturn } from "../resources/ansible-inventory/plan-return.ts";
-import { editedInventory, varsOfLeaving } from "../resources/ansible-inventory/plan.ts";
 
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
@@ -69,7 +67,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unread,
       ...hidden,
-      ...(hasOperation(change, "rejoin", "return") ? notesOnReturn(world, change) : []),
+      ...(hasOperation(change, "rejoin", "return") ? change.planners.inventoryNotes(world, change) : []),
     ].map(there),
     ...ofAnsible,
   ];

@@ -2,24 +2,18 @@
 import { withAdoptedServers } from "../actions/pools/adopted-servers.ts";
 import { dispensableSections } from "../actions/pools/emptied-pools.ts";
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
-import {
-  apiLines,
-  apiThroughBalancer,
-  backendOf,
-  identityAtBalancer,
-  isMaintained,
-  isRowOf,
-  servedAlone,
-} from "../cluster/haproxy/server-state.ts";
-import { ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { apiThroughBalancer, backendOf, isMaintained, isRowOf, servedAlone } from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
 import { withLeavingNodes } from "../engine/model/nodes.ts";
 import { isAtRest } from "../engine/model/planner.ts";
+import { identityAtBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Bind, bindInWords, bindsFor, isBoundAt } from "../formats/haproxy/binds.ts";
+import { apiLines } from "../formats/haproxy/config.ts";
 import type { FileEntry } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import { escapeControls } from "../formats/text/quote.ts";

@@ -1,8 +1,8 @@
 /** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease and postponed restarts. */
-import { authorityDetails, custodyOf } from "../actions/ca-holders.ts";
+import { custodyOf } from "../actions/ca-holders.ts";
 import { describeRemainingLeader, leaseHolders } from "../cluster/api/leases.ts";
 import type { AuthorityName } from "../cluster/archive/archived-ca.ts";
-import { isReachable } from "../cluster/host/facts.ts";
+import { authorityDetails } from "../cluster/master/ca-transfer.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../cluster/paths.ts";
 import {
   leavesAs,
@@ -13,11 +13,12 @@ import {
   retiringHosts,
 } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
+import { mastersAwaitingRestart, mastersRestartedAfterReturn } from "../engine/model/restart-reasons.ts";
 import { type Change, type World, isAcceptedGone } from "../engine/model/world.ts";
 import { hostsInBrief } from "../engine/pages/outline.ts";
+import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { unlessRefused } from "../formats/text/refusal.ts";
-import { mastersAwaitingRestart, mastersRestartedAfterReturn } from "../resources/master-config/plan.ts";
 
 /** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
@@ -27,7 +28,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
       const facts = world.hosts[name];
       const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
       if (!leavesAs(name, change, "master"))
-        return `${name} is gone (${why}), as acknowledged, so this is skipped: the backup of its /etc/etcd, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
+        return `${name} is gone (${why}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
       const skipped = [
         "its backup",
         "its drain",

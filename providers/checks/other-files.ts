@@ -1,5 +1,4 @@
 /** Every edit of a file is tried beforehand, on masters and on nodes. */
-import { ifReachable, isReachable } from "../cluster/host/facts.ts";
 import { etcdConfReader } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
@@ -10,10 +9,10 @@ import { countedNoun } from "../engine/pages/layout.ts";
 import { hostsInBrief } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
 import { unmarkedNotes } from "../formats/shell-assignments.ts";
 import { escapeControls, firstOfList } from "../formats/text/quote.ts";
 import { unlessRefused } from "../formats/text/refusal.ts";
-import { planFlannel } from "../resources/flannel-network/plan.ts";
 import { acceptingLoneServers } from "./load-balancers.ts";
 
 export const checkNodes: PreflightCheck = (world) => ({
@@ -28,7 +27,7 @@ export const checkNodes: PreflightCheck = (world) => ({
 
 /** Flannel is edited on declared hosts only. */
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
-  const steps = unlessRefused(() => planFlannel(world, change)) ?? [];
+  const steps = unlessRefused(() => change.planners.flannel(world, change)) ?? [];
   const gone = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
   if (gone.length === 0 || !isReachable(world.cluster)) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));

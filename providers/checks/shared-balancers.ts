@@ -1,13 +1,13 @@
 /** A haproxy on a master or a node: it must be told apart from the host's other services. */
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
 import { portOfApi } from "../cluster/haproxy/probe.ts";
-import { ifReachable } from "../cluster/host/facts.ts";
 import { allWithRole, returningMasters } from "../engine/model/change-hosts.ts";
 import type { Judgement } from "../engine/model/check-result.ts";
-import { hostApiPort, identityOf } from "../engine/model/identity.ts";
+import { identityOf } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { isAddressOf } from "../formats/addresses.ts";
+import { hostApiPort, isAddressOf } from "../formats/addresses.ts";
+import { ifReachable } from "../formats/facts.ts";
 import { allBinds, bindInWords } from "../formats/haproxy/binds.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../formats/settings.ts";

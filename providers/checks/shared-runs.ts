@@ -2,7 +2,6 @@
  * Which operations may share a run. Removals always may, and every arrival can be turned into a removal by a line of
  * the configuration. So there is always an order that leads out, also for a lost machine and a begun retirement.
  */
-import { ifReachable, isReachable } from "../cluster/host/facts.ts";
 import { isEmptyMachine } from "../cluster/master/facts.ts";
 import { type Situation, settleOperation } from "../engine/ledger/decision.ts";
 import {
@@ -15,17 +14,18 @@ import {
 } from "../engine/ledger/ledger.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
+import { clusterTraceOf } from "../engine/model/foreign-machines.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { hasMember } from "../engine/model/members.ts";
 import { isAddressOf } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { hostAndPort } from "../formats/etcd/conf.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
 import { clientUrls } from "../formats/master-config.ts";
 import { mastersWithoutEtcd } from "../formats/settings.ts";
 import { firstOfList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
-import { clusterTraceOf } from "./host-identities.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
 /**

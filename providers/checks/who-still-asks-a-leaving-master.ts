@@ -1,11 +1,11 @@
 /** What still names the leaving hosts: refused if a kubelet, controller or our `oc` depends on it, else a note. */
-import { isReachable } from "../cluster/host/facts.ts";
 import type { Asker, Finding } from "../cluster/leftovers/finding.ts";
 import { leavingHostNames } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { nobodyLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { groupBy } from "../formats/collections.ts";
+import { isReachable } from "../formats/facts.ts";
 import { firstOfList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal } from "../formats/text/refusal.ts";

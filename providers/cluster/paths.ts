@@ -1,24 +1,39 @@
-/** Where a master has the files that are read and edited. */
+/** The paths, manifests, units and ports of OpenShift 3.11. */
+
+const [masterFolder, nodeFolder, etcdFolder] = ["/etc/origin/master", "/etc/origin/node", "/etc/etcd"] as const;
 
 export const masterPaths = {
-  pods: "/etc/origin/node/pods",
-  disabled: "/etc/origin/node/pods/disabled",
-  etcdConf: "/etc/etcd/etcd.conf",
-  masterConfig: "/etc/origin/master/master-config.yaml",
-  masterEnv: "/etc/origin/master/master.env",
-  flanneld: "/etc/sysconfig/flanneld",
-  adminKubeconfig: "/etc/origin/master/admin.kubeconfig",
+  masterFolder,
+  masterConfig: `${masterFolder}/master-config.yaml`,
+  masterEnv: `${masterFolder}/master.env`,
+  masterCa: `${masterFolder}/ca.crt`,
+  caSerial: `${masterFolder}/ca.serial.txt`,
+  adminKubeconfig: `${masterFolder}/admin.kubeconfig`,
+  controllersKubeconfig: `${masterFolder}/openshift-master.kubeconfig`,
+  nodeFolder,
+  nodeKubeconfig: `${nodeFolder}/node.kubeconfig`,
+  pods: `${nodeFolder}/pods`,
+  disabled: `${nodeFolder}/pods/disabled`,
+  etcdFolder,
+  etcdConf: `${etcdFolder}/etcd.conf`,
+  etcdCa: `${etcdFolder}/ca.crt`,
+  etcdHome: "/var/lib/etcd",
   etcdData: "/var/lib/etcd/member",
-  /** The ids of finished operations. No backup includes it. */
+  flanneld: "/etc/sysconfig/flanneld",
+  /** The ids of finished operations. No backup includes this file. */
   finished: "/var/lib/openshift-masters/finished",
 } as const;
 
-/** Manifests of a master's static pods, where they are and where they are when disabled. */
-export const staticPodManifests = ["apiserver", "controller", "etcd"].flatMap((name) =>
-  ["", "disabled/"].map((folder) => `${folder}${name}.yaml`),
-);
-
+/** The static pods of a master. The API's port is configurable, so it is among the host's facts. */
+export const apiPod = { manifest: "apiserver.yaml" } as const;
 export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
+export const etcdPod = { manifest: "etcd.yaml", port: 2379, peerPort: 2380 } as const;
+
+/** The manifests relative to `masterPaths.pods`, both enabled and disabled. */
+export const staticPodManifests = [apiPod, controllersPod, etcdPod].flatMap(({ manifest }) => [
+  manifest,
+  `disabled/${manifest}`,
+]);
 
 /** Signers that openshift-ansible makes on the first master alone. */
 export const signerFolders = ["/etc/origin/logging", "/etc/origin/service-catalog"] as const;

@@ -1,4 +1,4 @@
-import type { HostAddresses, IdentityFacts } from "../cluster/host/facts.ts";
+import type { HostAddresses } from "./facts.ts";
 
 /** A host as the pure editors see it: its exact names and every address it is known by. */
 export interface HostIdentity {
@@ -46,16 +46,6 @@ export function isIpLiteral(address: string): boolean {
   return /^\d+(?:\.\d+){3}$/.test(address) || (address.includes(":") && /^[0-9a-fA-F:.]+$/.test(address));
 }
 
-/** Whether a host that calls itself `called` may be the one of this name: either may lack the domain. */
-export function mayBeSameHost(called: string, name: string): boolean {
-  const [first, second] = [called.toLowerCase(), name.toLowerCase()];
-  return first !== "" && (first === second || second.startsWith(`${first}.`) || first.startsWith(`${second}.`));
-}
-
-/** Whether the host's short or full host name matches `name`. */
-export const hasHostName = ({ hostname, fullName = "" }: IdentityFacts, name: string): boolean =>
-  mayBeSameHost(hostname, name) || mayBeSameHost(fullName, name);
-
 /** How many leading bits two IPv4 addresses share; undefined if either is not one. */
 export function commonPrefixLength(a: string, b: string): number | undefined {
   const [left, right] = [addressAsNumber(a), addressAsNumber(b)];
@@ -66,3 +56,17 @@ const addressAsNumber = (address: string): number | undefined =>
   /^(?:\d{1,3}\.){3}\d{1,3}$/.test(address)
     ? address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0)
     : undefined;
+
+/** The port of a master's API where nobody has chosen another. */
+export const usualApiPort = 8443;
+export const hostApiPort = ({ apiPort = usualApiPort }: Pick<HostIdentity, "apiPort">): number => apiPort;
+
+/** `https://192.168.55.8:2380`, `192.168.55.8:8443`, `192.168.55.8` → `192.168.55.8`. */
+export const addressOfInput = (value: string): string =>
+  /^(?:https?:\/\/)?(?:\[([^\]]+)\]|([^:[\]]+|[0-9a-f:]+))(?::\d+)?$/i.exec(value)?.slice(1).find(Boolean) ?? value;
+
+/** Whether a host that calls itself `called` may be the one of this name: either may lack the domain. */
+export function mayBeSameHost(called: string, name: string): boolean {
+  const [first, second] = [called.toLowerCase(), name.toLowerCase()];
+  return first !== "" && (first === second || second.startsWith(`${first}.`) || first.startsWith(`${second}.`));
+}

@@ -1,6 +1,6 @@
 /** The roles of a cluster's hosts. */
-import type { HostAddresses } from "../cluster/host/facts.ts";
 import { mapValues } from "./collections.ts";
+import type { HostAddresses } from "./facts.ts";
 
 export type Role = "master" | "etcd" | "node" | "balancer";
 

@@ -1,8 +1,8 @@
 /** The stack's configuration and its checks. The keys' names never change: they are the administrator's interface. */
 import { z } from "zod";
-import type { HostAddresses } from "../cluster/host/facts.ts";
 import { canonicalAddress } from "./addresses.ts";
 import { filterKeys, mapValues, ownValue } from "./collections.ts";
+import type { HostAddresses } from "./facts.ts";
 import { type ClusterHost, type ClusterHosts, type Role, addressesOf, asMasters, withoutEtcdRole } from "./roles.ts";
 import { escapeControls } from "./text/quote.ts";
 import { Refusal } from "./text/refusal.ts";

@@ -1,20 +1,51 @@
-/** The resources of a retirement, in their order. A new resource is a folder with a `resource.ts`, and a line here. */
+/**
+ * Connects the resources to the engine and to each other. A new resource is a folder with a `resource.ts`, and a line in
+ * `resourceChain`.
+ */
+import { collectSdn } from "../actions/collect-sdn.ts";
+import { lookAtRoom } from "../actions/drain/collect-capacity.ts";
+import { lookAtBudgets } from "../actions/drain/collect-pdbs.ts";
+import { surveyMembers } from "../actions/etcd/collect.ts";
+import { collectEgress, collectStorage } from "../checks/dependents/collect.ts";
+import { collectDueCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
+import { lookForLeftovers } from "../checks/leftovers/collect.ts";
+import { lookAtUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
+import { collectReturnProfiles } from "../checks/master-comparison/collect.ts";
+import type { FactCollectors } from "../engine/lifecycle/fact-access.ts";
 import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
-import { type StepAction, type StepActions, applyEdit, hostOfChange } from "../engine/lifecycle/step-context.ts";
+import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
+import { applyEdit, hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { hasOperation } from "../engine/model/change-hosts.ts";
 import { changeToPlan } from "../engine/model/declared-hosts.ts";
-import type { Change, RemovalPlan } from "../engine/model/world.ts";
+import { afterReturn } from "../engine/model/returns.ts";
+import type { ChangeBasis, RemovalPlan, SharedPlanners } from "../engine/model/world.ts";
+import { mapValues } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
+import { askAnsible } from "./ansible-inventory/collect-ansible-check.ts";
+import { askWorkTree } from "./ansible-inventory/collect-git.ts";
+import { notesOnReturn, planInventoryReturn, withInventoryReturned } from "./ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
+import { lookAtHolderArchives } from "./certificate-authority/collect.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { controllers } from "./controllers/resource.ts";
+import { planMembershipIn } from "./etcd-membership/plan-return.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
+import { planFlannelIn } from "./flannel-network/plan-return.ts";
+import { planFlannel } from "./flannel-network/plan.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
+import { planHostsRestore } from "./hosts-file/plan-return.ts";
 import { hostsFile } from "./hosts-file/resource.ts";
-import { loadBalancerPool } from "./load-balancer-pool/resource.ts";
+import { planPoolsIn } from "./load-balancer-pool/plan-return.ts";
+import { loadBalancerPool, poolsOutputOf } from "./load-balancer-pool/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
+import { planMasterConfigIn, planRestartsAfterReturn } from "./master-config/plan-return.ts";
+import { planMasterConfig } from "./master-config/plan.ts";
 import { masterConfig } from "./master-config/resource.ts";
+import { lookForReturn } from "./master-return/collect.ts";
+import { planReturn } from "./master-return/plan.ts";
 import { masterReturn } from "./master-return/resource.ts";
+import { endBlockedDrains } from "./node-drain/apply-nodes.ts";
 import { nodeDrain } from "./node-drain/resource.ts";
 import { nodeRemoval } from "./node-removal/resource.ts";
 import { preflight } from "./preflight/resource.ts";
@@ -44,29 +75,75 @@ export const resourceChain = [
 
 const resourceKinds: readonly ResourceKind[] = resourceChain;
 
-/** How each kind of step is done. */
-export const stepActions = Object.assign(
-  {
-    edit: {
-      apply: (context, { host, edit }) => applyEdit(context, hostOfChange(context, host), edit),
-      changes: "host",
-    } satisfies StepAction<"edit">,
-  },
-  ...resourceKinds.map((kind) => kind.actions),
-) as StepActions;
+const editAction: StepAction<"edit"> = {
+  apply: (context, { host, edit }) => applyEdit(context, hostOfChange(context, host), edit),
+  changes: "host",
+};
 
-/** @see Change.removals */
-export const removalPlansFor = (settings: Settings): RemovalPlan[] =>
-  resourceKinds.flatMap((kind) =>
-    (kind.removals?.(settings) ?? []).map((removal) => ({
+const collectors: FactCollectors = {
+  leftovers: lookForLeftovers,
+  hostsCleanup: collectDueCleanup,
+  hostsRestore: collectRestorableFiles,
+  budgets: lookAtBudgets,
+  storage: collectStorage,
+  egress: collectEgress,
+  returnEgress: async (_session, _world, change, collect) => (hasOperation(change, "return") ? collect("egress") : {}),
+  sdn: collectSdn,
+  room: lookAtRoom,
+  survey: surveyMembers,
+  ansible: askAnsible,
+  git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
+  undeclared: lookAtUndeclared,
+  forReturn: lookForReturn,
+  profiles: collectReturnProfiles,
+  holderArchives: lookAtHolderArchives,
+  // The cache collects the nodes' facts itself. These two only say which nodes it visits, and how fresh the facts are.
+  nodes: () => Promise.resolve({}),
+  allNodes: () => Promise.resolve({}),
+};
+
+const sharedPlanners: SharedPlanners = {
+  masterConfig: planMasterConfig,
+  flannel: planFlannel,
+  masterReturn: planReturn,
+  inventoryReturn: planInventoryReturn,
+  inventoryNotes: notesOnReturn,
+  returnParts: {
+    hostsFile: planHostsRestore,
+    etcdConf: planMembershipIn,
+    masterConfig: planMasterConfigIn,
+    flannel: planFlannelIn,
+    pools: planPoolsIn,
+    restarts: planRestartsAfterReturn,
+  },
+  outputsAfterReturn: (world, change) => {
+    const after = afterReturn(change);
+    return {
+      ...certificateAuthority.facts(withInventoryReturned(world, change), after, {}, {}),
+      ...etcdMembership.facts(world, after),
+      ...serviceEndpoints.facts(world),
+      pools: mapValues(world.balancers, (_facts, name) => poolsOutputOf(world, name)),
+    };
+  },
+};
+
+/** What every change under these settings starts from. */
+export const changeBasis = (settings: Settings): ChangeBasis => ({
+  settings,
+  planners: sharedPlanners,
+  removals: resourceKinds.flatMap((kind) =>
+    (kind.removals?.(settings) ?? []).map((removal): RemovalPlan => ({
       type: kind.type,
       ...removal,
       plan: (world, change) => removal.plan(world, changeToPlan(kind, change)),
     })),
-  );
-
-/** What every change under these settings starts from. */
-export const changeBasis = (settings: Settings): Pick<Change, "settings" | "removals"> => ({
-  settings,
-  removals: removalPlansFor(settings),
+  ),
 });
+
+export const retirementChain = {
+  kinds: ({ etcHosts }) => resourceKinds.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
+  actions: Object.assign({ edit: editAction }, ...resourceKinds.map((kind) => kind.actions)) as StepActions,
+  collectors,
+  basis: changeBasis,
+  endBlockedDrains,
+} satisfies Chain;

@@ -68,7 +68,7 @@ const workIn = (files: readonly string[]): number =>
 /** The hosts run Linux, and their scripts use GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {
   if (process.platform === "linux") return files;
-  const runsScripts = /node:child_process|\/(?:played-host|local-host|played-etcd|needs)\.ts/;
+  const runsScripts = /node:child_process|\/(?:fake-host|local-host|fake-etcd|needs|command)\.ts/;
   const portable = files.filter((file) => !runsScripts.test(readFileSync(file, "utf8")));
   showProgress(`skipping ${files.length - portable.length} files that run shell scripts for Linux`);
   return portable;

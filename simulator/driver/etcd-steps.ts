@@ -2,8 +2,8 @@
 import { judgeRemovalNow } from "../../providers/actions/etcd/apply-recheck.ts";
 import { objectionsOfMembers } from "../../providers/actions/etcd/join-refusals.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
+import { losingMember } from "../../providers/engine/model/returns.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
-import { losingMember } from "../../providers/resources/master-return/new-machine/plan.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled } from "../model/machine.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";

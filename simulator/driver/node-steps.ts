@@ -1,7 +1,8 @@
 /** Steps that change Nodes, their pods, and the services on a host. */
 import { infrastructureOf, workloadKey } from "../../providers/actions/drain/capacity.ts";
-import { controllerKey, namespacedName } from "../../providers/actions/drain/dry-run.ts";
+import { namespacedName } from "../../providers/actions/drain/dry-run.ts";
 import { planEgressRestore } from "../../providers/actions/remembered-egress.ts";
+import { controllerKey } from "../../providers/cluster/api/facts.ts";
 import { nodeNameOf } from "../../providers/engine/model/identity.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
 import { isLeavingNode } from "../../providers/engine/model/nodes.ts";

@@ -1,19 +1,18 @@
 /** Steps that change a load balancer, with the product's own edits of haproxy.cfg. */
+import { serversNeedingOthers } from "../../providers/actions/pools/plan.ts";
 import {
-  acknowledgedSections,
   backendOf,
   canSetState,
-  identityAtBalancer,
   isRowOf,
   isServerUp,
   serviceEdits,
   switchableLines,
 } from "../../providers/cluster/haproxy/server-state.ts";
 import { stayingMasters } from "../../providers/engine/model/change-hosts.ts";
+import { acknowledgedSections, identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import { afterReturn } from "../../providers/engine/model/returns.ts";
 import type { Change } from "../../providers/engine/model/world.ts";
 import { isServing } from "../../providers/formats/haproxy/stats.ts";
-import { serversNeedingOthers } from "../../providers/resources/load-balancer-pool/plan.ts";
 import { balancerFactsOf, serverStatsOf } from "../model/facts.ts";
 import { reloadHaproxy } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";

@@ -1,13 +1,12 @@
 /** The product's probes, answered from the model. */
-import type { StoredFile } from "../../providers/backup/store/local-archive.ts";
 import type { CredentialFacts } from "../../providers/cluster/credentials/facts.ts";
 import type { Credential } from "../../providers/cluster/credentials/table.ts";
 import type { SurveyedMember } from "../../providers/cluster/etcd/member-survey.ts";
-import { type Unknown, type Unreachable, isReachable } from "../../providers/cluster/host/facts.ts";
 import { findManagerComment } from "../../providers/cluster/host/hosts-file.ts";
+import { mostCopies } from "../../providers/cluster/host/kept-copies.ts";
 import { linesNaming } from "../../providers/cluster/host/patterns.ts";
 import { type InventoryFacts, type InventoryFileFacts, withGitFacts } from "../../providers/cluster/inventory/facts.ts";
-import type { FileMention } from "../../providers/cluster/leftovers/host-files.ts";
+import type { FileMention, SearchedHost } from "../../providers/cluster/leftovers/host-files.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type {
   ClusterProbes,
@@ -15,11 +14,12 @@ import type {
   InventoryProbes,
   LocalProbes,
   Probes,
-  SearchedHost,
+  StoredFile,
 } from "../../providers/engine/lifecycle/probes.ts";
 import { nodeNameOf, nodeNames } from "../../providers/engine/model/identity.ts";
 import { backupRunIn } from "../../providers/formats/backup-names.ts";
 import { mapValues, withRecentResults } from "../../providers/formats/collections.ts";
+import { type Unknown, type Unreachable, isReachable } from "../../providers/formats/facts.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
@@ -38,9 +38,6 @@ import {
 import { type Machine, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
-
-/** The real probes read at most so many kept copies of a file. */
-const mostCopies = 8;
 
 export const noAnswer = (name: string): string => `${name}: Timed out while waiting for handshake`;
 

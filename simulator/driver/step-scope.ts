@@ -1,9 +1,9 @@
 /** What a simulated step works with. */
-import type { FileReplacement } from "../../providers/cluster/host/facts.ts";
 import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
 import { hostOfChange } from "../../providers/engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../providers/engine/model/identity.ts";
 import type { Step, Steps } from "../../providers/engine/model/step.ts";
+import type { FileReplacement } from "../../providers/formats/facts.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { Cluster } from "../model/cluster.ts";

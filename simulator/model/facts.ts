@@ -4,13 +4,14 @@ import type { ClusterFacts, PodFacts } from "../../providers/cluster/api/facts.t
 import type { SdnFacts } from "../../providers/cluster/api/sdn.ts";
 import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import { backendOf } from "../../providers/cluster/haproxy/server-state.ts";
-import type { FileFacts, IdentityFacts, Readiness, ServiceFacts } from "../../providers/cluster/host/facts.ts";
+import type { IdentityFacts, Readiness, ServiceFacts } from "../../providers/cluster/host/facts.ts";
 import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/cluster/master/facts.ts";
 import { pathsBeyond } from "../../providers/cluster/master/pod-mounts.ts";
 import type { ProfileFacts, ProfileQuery } from "../../providers/cluster/master/profile.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import type { EndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
+import type { FileFacts } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { ServerStats } from "../../providers/formats/haproxy/stats.ts";
 import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";

@@ -22,7 +22,7 @@ import { dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { type ArchiveOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
-import { readEncryption } from "../../providers/backup/store/encrypt.ts";
+import { readEncryption } from "../../providers/remote/machine/encryption.ts";
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { planBackups } from "../../providers/backup/plan.ts";
-import { ifReachable } from "../../providers/cluster/host/facts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
+import { ifReachable } from "../../providers/formats/facts.ts";
 import { planSnapshot } from "../../providers/resources/etcd-snapshot/plan.ts";
 import { changeWithout, healthyWorld, master, unreachable, withEtcd, withMaster } from "../support/world.ts";
 

@@ -128,7 +128,7 @@ test("a later verified archive of the same host stands for a lost one, and nothi
 });
 
 test("a later snapshot of any member stands for a lost one", async () => {
-  const outputs = { snapshot: taken("etcd-snapshot", "m0", 1), configs: {} };
+  const outputs = { snapshot: { ...taken("etcd-snapshot", "m0", 1), v2: null }, configs: {} };
   const later = taken("etcd-snapshot", "m1", 2);
   rmSync(outputs.snapshot.archive);
   assert.deepEqual(await etcdSnapshot.superseded(outputs, probes), { snapshot: later, configs: {} });

@@ -1,9 +1,9 @@
 /** One broken thing is one reason, with what it does to everything around it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isReachable } from "../../providers/cluster/host/facts.ts";
 import { allWithRole } from "../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
+import { isReachable } from "../../providers/formats/facts.ts";
 import { judgeInTexts as judge } from "../support/preflight.ts";
 import {
   master,

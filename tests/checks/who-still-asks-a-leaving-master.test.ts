@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { leavingPatterns } from "../../providers/checks/leftovers/findings.ts";
 import {
   type HostLeftovers,
   hostLeftovers,
@@ -13,6 +12,7 @@ import {
 import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
 import { withLeaving } from "../../providers/engine/model/change-edits.ts";
 import { withSeenNames } from "../../providers/engine/model/host-names.ts";
+import { leavingPatterns } from "../../providers/engine/model/search-patterns.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { asMembers } from "../../providers/formats/roles.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";

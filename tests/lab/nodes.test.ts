@@ -7,7 +7,7 @@ import { qualifiedName } from "../../lab/cluster.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { allowNoDisruption, allowOneDisruption } from "../../lab/workloads.ts";
-import type { RetirementRecord } from "../../providers/engine/pages/retirement-record.ts";
+import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
 import {
   besideRouteClients,
@@ -18,7 +18,7 @@ import {
   wantedRouterReplicas,
 } from "./nodes.ts";
 import { apiProcessesOn } from "./returns.ts";
-import { assertSucceeded, onlyWithAll, type PulumiRun, runScriptOn, TestStack } from "./stack.ts";
+import { type PulumiRun, TestStack, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
 
 const leaving = ["infra-1", "node-0", "node-1"];
 const threeMasters = ["master-0", "master-1", "master-2"];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import type { RetirementRecord } from "../../providers/engine/pages/retirement-record.ts";
+import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
 import { assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, faultsMetIn, runScriptOn } from "./stack.ts";

@@ -94,6 +94,36 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
   });
 });
 
+suite("layers", () => {
+  const drain = "providers/resources/node-drain/apply.ts";
+  const imports: [file: string, module: string, complaint?: RegExp][] = [
+    [drain, "./plan.ts"],
+    [drain, "../../checks/drain.ts"],
+    [drain, "../static-pods/resource.ts", /another resource/],
+    [drain, "../chain.ts", /another resource, or from the chain/],
+    [drain, "../../../tools/say.ts", /resources\/ must not import from \.\./],
+    ["providers/resources/chain.ts", "./static-pods/resource.ts"],
+    ["providers/checks/drain.ts", "../resources/node-drain/plan.ts", /checks\/ must not import from resources/],
+    ["providers/engine/lifecycle/session.ts", "../../actions/ssh-driver.ts", /engine\/ must not import from actions/],
+    ["providers/engine/lifecycle/session.ts", "../../runtime.ts", /engine\/ must not import from runtime/],
+    ["providers/formats/settings.ts", "../cluster/paths.ts", /formats\/ must not import from cluster/],
+  ];
+  for (const [file, module, complaint] of imports)
+    test(`${file} ${complaint ? "must not" : "may"} import ${module}`, async () => {
+      const from = JSON.stringify(module);
+      const forms = [
+        `import { a } from ${from};`,
+        `import type { A } from ${from};`,
+        `export * from ${from};`,
+        `export type B = import(${from}).A;`,
+        `export const b = import(${from});`,
+      ];
+      const found = (await complaints(file, forms.join("\n"))).filter((text) => text.startsWith("local/layers"));
+      assert.equal(found.length, complaint ? forms.length : 0, found.join("\n"));
+      for (const text of found) assert.match(text, complaint ?? /^$/);
+    });
+});
+
 test("only providers/remote/ssh/ speaks SSH", async () => {
   const text = `import { Client } from "ssh2";\nexport const a = new Client();\n`;
   const rule = /^no-restricted-imports: .*only providers\/remote\/ssh\/ speaks SSH/;

@@ -6,11 +6,12 @@ import { isStorageServer } from "../../providers/checks/dependents/data.ts";
 import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { HostEgress } from "../../providers/cluster/api/host-egress.ts";
 import { type HostPath, type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
-import { isReachable } from "../../providers/cluster/host/facts.ts";
 import { Session } from "../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { World } from "../../providers/engine/model/world.ts";
+import { isReachable } from "../../providers/formats/facts.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
+import { retirementChain } from "../../providers/resources/chain.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
@@ -451,7 +452,11 @@ describe("an application", () => {
 describe("doctor", () => {
   async function lookWithout(name: string, stack: Stack) {
     const settings = checkSettings({ ...stack.config });
-    const session = new Session(settings, simulatedDriver(stack.cluster, new Interrupter(undefined, () => undefined)));
+    const session = new Session(
+      retirementChain,
+      settings,
+      simulatedDriver(stack.cluster, new Interrupter(undefined, () => undefined)),
+    );
     return session.look(retirementOf(name, settings), undefined, preflight.asks);
   }
 

@@ -1,7 +1,8 @@
 /** Each invariant can fail: the product is broken on purpose, in a story that is fine otherwise. */
 import assert from "node:assert/strict";
 import { type TestContext, it } from "node:test";
-import type { Inputs, ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import type { Inputs } from "../../providers/engine/model/inputs.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { ansibleInventory } from "../../providers/resources/ansible-inventory/resource.ts";
@@ -37,7 +38,7 @@ async function violationIn(story: Story): Promise<string | undefined> {
 /** Changes a resource's plan for the rest of the test. */
 function breakPlan(t: TestContext, kind: ResourceKind, change: (steps: Step[], inputs: Inputs) => Step[]): void {
   const plan = kind.plan.bind(kind);
-  t.mock.method(kind, "plan", (...args: Parameters<ResourceKind["plan"]>) => change(plan(...args), args[2]));
+  t.mock.method(kind, "plan", (...args: Parameters<ResourceKind["plan"]>) => change(plan(...args), { ...args[2] }));
 }
 
 const stopPod = (host: string, manifest: string): Step => ({

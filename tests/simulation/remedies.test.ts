@@ -6,8 +6,8 @@ import { describe, it } from "node:test";
 import ts from "typescript";
 import { parse } from "yaml";
 import { z } from "zod";
-import { type Unknown, isReachable } from "../../providers/cluster/host/facts.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
+import { type Unknown, isReachable } from "../../providers/formats/facts.ts";
 import { settingsSchema } from "../../providers/formats/settings.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { killAt } from "../../simulator/interruption.ts";
@@ -316,10 +316,10 @@ describe("the `acknowledge` line of a refusal lets the next `up` succeed", () =>
 
 /** The files that pass `risks` with a code that is not a literal, and the codes that get risks there. */
 const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
-  "etcd-membership/join-objections.ts": ["second-member"],
-  "openshift/etcd/quorum.ts": ["below-three-masters", "even-members"],
-  "preflight/certificate-authorities.ts": ["authority-lost"],
-  "preflight/dependents.ts": [
+  "actions/etcd/join-refusals.ts": ["second-member"],
+  "cluster/etcd/quorum.ts": ["below-three-masters", "even-members"],
+  "checks/certificate-authorities.ts": ["authority-lost"],
+  "checks/dependents.ts": [
     "replicas-stored",
     "volumes-unanswered",
     "egress-lost",
@@ -327,12 +327,12 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
     "no-host-left",
     "pod-pinned",
   ],
-  "preflight/drain.ts": ["bare-pods", "local-data"],
-  "preflight/etcd/quorum.ts": ["below-three-masters", "even-members"],
-  "preflight/list-of-masters/undeclared/verdicts.ts": ["undeclared-unreachable"],
-  "preflight/reaching-the-hosts/changed-hosts.ts": ["machine-changed", "member-changed"],
+  "checks/drain.ts": ["bare-pods", "local-data"],
+  "checks/etcd/quorum.ts": ["below-three-masters", "even-members"],
+  "checks/list-of-masters/undeclared/verdicts.ts": ["undeclared-unreachable"],
+  "checks/reaching-the-hosts/changed-hosts.ts": ["machine-changed", "member-changed"],
   // `at` and `ofAll` only pass on the risks of other refusals
-  "text/refusal.ts": [],
+  "formats/text/refusal.ts": [],
 };
 
 /** The codes of every `new Refusal` in a file of providers/ that is given `risks`. */

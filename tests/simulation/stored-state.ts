@@ -1,6 +1,5 @@
 /** Opens a state that Pulumi wrote on the lab, on the simulated cluster. */
-import type { Inputs } from "../../providers/engine/lifecycle/resource-definition.ts";
-import { resourceLabel } from "../../providers/engine/model/inputs.ts";
+import { type Inputs, resourceLabel } from "../../providers/engine/model/inputs.ts";
 import type { StackState } from "../../simulator/engine.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import type { RecordedIdentity } from "../states/recording.ts";

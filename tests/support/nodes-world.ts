@@ -2,10 +2,10 @@
 import type { RoomNode, RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
 import { noVolumes } from "../../providers/cluster/api/volumes.ts";
-import type { HostAddresses } from "../../providers/cluster/host/facts.ts";
 import { masterFacts, nodeFacts } from "../../providers/cluster/master/facts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
+import type { HostAddresses } from "../../providers/formats/facts.ts";
 import {
   balancerAddresses,
   healthyWorld,

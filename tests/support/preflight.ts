@@ -11,9 +11,9 @@ import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
 type InTexts<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
 export type JudgementInTexts<Told = Judgement> = { readonly [Key in keyof Told]: InTexts<Told[Key]> };
 
-// a double is gone from a judgement, so comparisons are proved where they are made
+/** Two refusals must count as the same exactly if their texts are equal. */
 const isSameAs = Reflect.get(Refusal.prototype, "isSameAs");
-Refusal.prototype.isSameAs = function (this: Refusal, other: Refusal): boolean {
+function checkedIsSameAs(this: Refusal, other: Refusal): boolean {
   const isSame = isSameAs.call(this, other);
   const both = [this, other].map(({ code, about, message }) => `${code} (${about}): ${message}`).join("\n");
   assert.equal(
@@ -22,7 +22,7 @@ Refusal.prototype.isSameAs = function (this: Refusal, other: Refusal): boolean {
     `the same code and subject, or the same text, but not both:\n${both}`,
   );
   return isSame;
-};
+}
 
 /** Names that a text asks to acknowledge. */
 const risksIn = (text: string): Set<string> =>
@@ -36,7 +36,7 @@ const risksIn = (text: string): Set<string> =>
 export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
   for (const [at, refusal] of refusals.entries()) {
     assert.deepEqual(missingRisks([refusal]), [...risksIn(refusal.message)], refusal.message);
-    for (const other of refusals.slice(0, at)) other.isSameAs(refusal);
+    for (const other of refusals.slice(0, at)) checkedIsSameAs.call(other, refusal);
   }
   return refusals;
 }
@@ -52,8 +52,16 @@ export function inTexts<Told extends Partial<Judgement>>(reported: Told): Judgem
   } as JudgementInTexts<Told>;
 }
 
-export const judgeInTexts = (...asked: Parameters<typeof judgeChange>): JudgementInTexts =>
-  inTexts(judgeChange(...asked));
+/** Preflight drops duplicates from its result, so their comparisons are checked while it runs. */
+export function judgeInTexts(...args: Parameters<typeof judgeChange>): JudgementInTexts {
+  Refusal.prototype.isSameAs = checkedIsSameAs;
+  try {
+    return inTexts(judgeChange(...args));
+  } finally {
+    // Other test files share this process.
+    Refusal.prototype.isSameAs = isSameAs;
+  }
+}
 
 /** Any refusals with these texts. */
 export const refusalsSaying = (...texts: readonly string[]): Refusal[] =>

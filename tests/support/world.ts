@@ -9,12 +9,6 @@ import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/fac
 import type { ArchivedAuthority } from "../../providers/cluster/archive/archived-ca.ts";
 import { type BalancerFacts, balancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import {
-  type FileFacts,
-  type FileReplacement,
-  type HostAddresses,
-  isReachable,
-} from "../../providers/cluster/host/facts.ts";
-import {
   type InventoryFacts,
   type InventoryFileFacts,
   inventoryFiles,
@@ -31,12 +25,18 @@ import { withLeaving, withStaying } from "../../providers/engine/model/change-ed
 import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
+import {
+  type FileFacts,
+  type FileReplacement,
+  type HostAddresses,
+  isReachable,
+} from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
 import { type Settings, checkSettings, declaredHosts } from "../../providers/formats/settings.ts";
-import { removalPlansFor } from "../../providers/resources/chain.ts";
+import { changeBasis } from "../../providers/resources/chain.ts";
 
 /**
  * What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is
@@ -119,7 +119,7 @@ export function changeWithout(count: number, leaving: readonly number[], acknowl
   const staying = pick(true);
   const settings: Settings = checkSettings(settingsWith(staying, acknowledge));
   return withLeaving(
-    withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings)),
+    withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings)),
     asMasters(pick(false)),
   );
 }

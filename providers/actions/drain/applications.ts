@@ -1,13 +1,14 @@
 /** Which pods are one application, and what a drain has to wait for so that no application loses two hosts at once. */
 import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
 import { type Budget, selectsPod } from "../../cluster/api/disruption-budgets.ts";
-import type { PodFacts } from "../../cluster/api/facts.ts";
-import { ifKnown, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { rehearseRoom } from "./capacity.ts";
-import { controllerKey, isEvictable, mustMove, namespacedName, staysOnNode } from "./dry-run.ts";
+import { isEvictable, mustMove, namespacedName, rehearseDrain, staysOnNode } from "./dry-run.ts";
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
 
@@ -159,4 +160,31 @@ export function findDegradedApplications(
     const [pod] = evicted.get(application) ?? [];
     return pod === undefined ? [] : [{ down, evicted: pod }];
   });
+}
+
+export interface NodeToDrain {
+  readonly name: string;
+  readonly isSchedulable: boolean;
+  readonly pods: readonly PodFacts[];
+  /** The PDBs and applications of its pods. */
+  readonly shares: ReadonlySet<string>;
+  readonly isBlocked: boolean;
+}
+
+/** The nodes that are not drained yet; those that a budget blocks now come last. */
+export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
+  const budgets = ifKnown(world.budgets);
+  const cluster = ifReachable(world.cluster);
+  const applicationOf = findApplications(world);
+  const all = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
+    if (!isLeavingNode(name, change) || isBeyondDraining(name, world, change)) return [];
+    const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
+    if (unschedulable && podsToMove(name, world).length === 0) return [];
+    const rehearsal = budgets && rehearseDrain(name, pods, budgets);
+    // pods whose budgets are not known may share one
+    const under = pods.flatMap((_pod, at) => rehearsal?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
+    const shares = new Set([...under, ...pods.filter(isReplica).map(applicationOf)]);
+    return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (rehearsal?.blocking.length ?? 0) > 0 }];
+  });
+  return all.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
 }

@@ -1,10 +1,10 @@
 /** Asks a staying master for the disruption budgets. */
 import { type BudgetFacts, budgetFacts, budgetProbe, largestAnswer } from "../../cluster/api/disruption-budgets.ts";
-import { type Unknown, isReachable } from "../../cluster/host/facts.ts";
 import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
 import { type KnownHosts, leavingAs, stayingAs } from "../../engine/model/change-hosts.ts";
 import { nodeNames } from "../../engine/model/identity.ts";
 import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
+import { type Unknown, isReachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { isEvictable, isFinished } from "./dry-run.ts";

@@ -1,7 +1,7 @@
 /** What a drain would meet: which pods move, which budgets select them, and what blocks. */
 import { type Budget, type BudgetFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
-import type { PodFacts } from "../../cluster/api/facts.ts";
-import type { Unknown } from "../../cluster/host/facts.ts";
+import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 
 /** Static pods and those of daemon sets stay where they are. */
@@ -98,10 +98,6 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
   const whole = `${namespace}/${name}`;
   return escapeControls(whole.length > 300 ? `${whole.slice(0, 300)}…` : whole);
 };
-
-/** The same for all pods of one controller. */
-export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
-  `${pod.namespace}/${pod.owner}/${pod.controller}`;
 
 /** The first five, and how many more there are. */
 export const firstFew = (all: readonly string[]): string => firstOfList(all, 5);

@@ -1,8 +1,8 @@
 /** Judges a member's removal anew: the preview may be minutes old, and earlier removals have changed the facts. */
 import type { ObservedMember } from "../../cluster/etcd/quorum.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { isReachable } from "../../formats/facts.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
 import { etcdRefusals } from "./health.ts";
 

@@ -1,12 +1,12 @@
 /** Asks the hosts of etcd for their current view of it. */
 import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import { scriptInParts } from "../../cluster/host/framed-output.ts";
 import { type EtcdFacts, masterFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { jsonListIn, parseEndpointStatus } from "../../formats/etcd/etcdctl-output.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 import { askHost } from "../../remote/host/host.ts";

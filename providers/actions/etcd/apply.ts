@@ -1,6 +1,6 @@
 /** etcd's membership: the removal of one member, judged anew, and the proof that those in it are healthy. */
 import { setAsideScript } from "../../cluster/etcd/shell.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -154,7 +154,11 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
   }
   await permitChange(context);
   const to = `${masterPaths.etcdData}.removed-${context.session.run}`;
-  const script = setAsideScript({ from: masterPaths.etcdData, to, manifest: `${masterPaths.pods}/etcd.yaml` });
+  const script = setAsideScript({
+    from: masterPaths.etcdData,
+    to,
+    manifest: `${masterPaths.pods}/${etcdPod.manifest}`,
+  });
   await hostOfChange(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
   context.say(`${host}: etcd's data is ${to} now`);
 }

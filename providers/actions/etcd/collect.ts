@@ -9,11 +9,11 @@ import {
   withHashes,
   withStatus,
 } from "../../cluster/etcd/member-survey.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
 import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
 import { leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { membersFitting, membersToSurvey, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 

@@ -1,13 +1,14 @@
 /** Reasons besides the quorum against removing a member: differing data, expiring certificates, silent members. */
 import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../../cluster/etcd/member-survey.ts";
 import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../../cluster/etcd/quorum.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, refusalsFrom } from "../../engine/model/check-result.ts";
 import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
 
@@ -71,7 +72,7 @@ interface CertificateEnd {
 
 const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
   const about = `${host} ${path}`;
-  return path.startsWith("/etc/etcd/")
+  return path.startsWith(`${masterPaths.etcdFolder}/`)
     ? new Refusal(
         "etcd-certificate-ends",
         `${text}: renew etcd's certificates first (openshift-ansible's playbooks/openshift-etcd/redeploy-certificates.yml)`,

@@ -1,9 +1,9 @@
 /** The reasons not to add a master's member to etcd. It counts for the quorum at once, before it runs. */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { type MasterFacts, hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
 import { refuseEndingCertificates } from "./health.ts";
@@ -45,7 +45,7 @@ export function* objectionsOfHost(host: string, world: World, change: Change): G
   if (trusted.length > 0 && !facts.trust.etcd.some((hash) => trusted.includes(hash)))
     yield refusal(
       "join-distrusted",
-      `its /etc/etcd/ca.crt is not that of the members, so its certificates are of another authority; ${anew}`,
+      `its ${masterPaths.etcdCa} is not that of the members, so its certificates are of another authority; ${anew}`,
     );
   yield* refuseEndingCertificates(host, facts);
 }

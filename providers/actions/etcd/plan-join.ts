@@ -1,5 +1,6 @@
 /** Plans the return of a master's member: its files ready, the member added and in step. */
-import { masterPaths } from "../../cluster/paths.ts";
+import { enableManifestCommand } from "../../cluster/commands.ts";
+import { etcdPod } from "../../cluster/paths.ts";
 import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
@@ -10,7 +11,7 @@ import { type NamedMember, confForJoining } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Unanswered } from "../../formats/text/refusal.ts";
-import { etcdConfOf, etcdOffSteps, setAsideStep } from "../../resources/etcd-membership/plan.ts";
+import { etcdConfOf, etcdOffSteps, setAsideStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -27,7 +28,7 @@ export const planJoiningHosts: Planner = (world, change) => {
   return rejoiningMasters(change).flatMap((host): Step[] => {
     const facts = stayingMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
-    if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes("etcd.yaml")) return [];
+    if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes(etcdPod.manifest)) return [];
     const join = joinStep(host, joiningMember(host, world, change), view.host, member);
     return member === undefined ? [...preparingSteps(host, view.etcd.members, world), join] : [join];
   });
@@ -48,7 +49,7 @@ function preparingSteps(host: string, members: readonly ListedMember[], world: W
 
 function joinStep(host: string, joining: NamedMember, through: string, member: ListedMember | undefined): Step {
   const peers = joining.peerURLs.join();
-  const start = `mv ${masterPaths.disabled}/etcd.yaml ${masterPaths.pods}/etcd.yaml`;
+  const start = enableManifestCommand(etcdPod.manifest);
   const add = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peers}`}`] : [];
   const what =
     member === undefined

@@ -1,11 +1,12 @@
 /** Who is to be first in `[masters]` and `[etcd]`: openshift-ansible takes that host for the holder of the CA. */
 import type { AuthorityName } from "../../cluster/archive/archived-ca.ts";
+import { authorityDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavingHostNames, returningMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { FirstOfGroup } from "../../formats/inventory/edit.ts";
-import { type Holding, authorityDetails, custodyOf, hasSameCertificate, keeperAfter } from "../ca-holders.ts";
+import { type Holding, custodyOf, hasSameCertificate, keeperAfter } from "../ca-holders.ts";
 import { firstsWithout } from "./leaving.ts";
 
 export const authorityHolders = (world: World, change: Change): FirstOfGroup[] =>

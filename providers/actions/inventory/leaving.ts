@@ -1,4 +1,6 @@
 /** The hosts that leave, as the inventory sees them. */
+import { type InventoryFacts, hostVarsOf } from "../../cluster/inventory/facts.ts";
+import { editFolder } from "../../cluster/inventory/ignored-files.ts";
 import {
   type KnownHosts,
   keepsBalancer,
@@ -7,11 +9,17 @@ import {
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
 import { hostsOfStayingMembers, identityOf } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import type { HostIdentity } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
-import type { FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
-import { type Inventories, namesInInventory } from "../../formats/inventory/files.ts";
+import type { EditedInventories, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
+import { type Inventories, joinInventories, namesInInventory } from "../../formats/inventory/files.ts";
+import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
+import { nothingBeside } from "../../formats/inventory/model/inventory.ts";
 import { type KeptGroup, formatGroups, groupsBesideEtcd } from "../../formats/inventory/model/leave-group.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { holdersAfterRemoval } from "./ca-hosts.ts";
 
 /** So many hosts or paths are named in a title. */
 export const mostInTitle = 5;
@@ -65,3 +73,43 @@ export const firstsWithout = (
   change: KnownHosts,
   holders: readonly FirstOfGroup[],
 ): readonly FirstOfGroup[] => (names.every((name) => leavesAsNode(name, change)) ? [] : holders);
+
+/** Every name that the inventory has for these hosts. */
+export function namesOfLeaving(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
+  const all = inventory.texts.read();
+  return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(all, host)]));
+}
+
+/** Files and folders of `host_vars` of the hosts that leave, under every name that the inventory has for them. */
+export function varsOfLeaving(inventory: InventoryFacts, change: Change): string[] {
+  if ((inventory.hostVars ?? []).length === 0) return [];
+  return hostVarsOf(
+    inventory,
+    new Set([
+      ...namesOfLeaving(inventory, leavingWholly(inventory.texts.read(), change)),
+      ...aliasesByHostVars(inventory, change),
+    ]),
+  );
+}
+
+/** Names that only their `host_vars` tie to a leaving host, also those whose lines are gone already. */
+export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
+  const { hosts } = texts.beside;
+  if (hosts.size === 0) return new Set();
+  const all = texts.read();
+  const byLines = joinInventories(all.files, nothingBeside);
+  const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in stayingHosts(change)));
+  const leaving = leavingWholly(all, change);
+  const isLeavingHost = anyHostMatcher(leaving);
+  return new Set([
+    ...leaving.flatMap((host) => {
+      const known = unlessRefused(() => namesInInventory(byLines, host));
+      return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
+    }),
+    ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),
+  ]);
+}
+
+/** What the plan makes of the files. */
+export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
+  editFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));

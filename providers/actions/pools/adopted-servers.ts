@@ -1,12 +1,12 @@
 /** The pools with the masters that a scale-up has left out of them. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { apiLines, identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
-import { fileWithText, isReachable } from "../../cluster/host/facts.ts";
 import { adoptedMasters, hasOperation, leavingMasters } from "../../engine/model/change-hosts.ts";
 import { establishedMasters } from "../../engine/model/joining.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { fileWithText, isReachable } from "../../formats/facts.ts";
+import { HaproxyConfig, apiLines } from "../../formats/haproxy/config.ts";
 import { addHostServers } from "../../formats/haproxy/new-servers.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 

@@ -9,9 +9,9 @@ import {
   reloadScript,
 } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../../cluster/haproxy/server-state.ts";
-import type { FileReplacement } from "../../cluster/host/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { applyEdit, hostOfChange, keptCopyPath, permitChange } from "../../engine/lifecycle/step-context.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { undrainServers } from "./apply-drain.ts";

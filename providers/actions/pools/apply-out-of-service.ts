@@ -2,9 +2,7 @@
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { tellScript } from "../../cluster/haproxy/scripts.ts";
 import {
-  acknowledgedSections,
   canSetState,
-  identityAtBalancer,
   peersOf,
   runtimeCommand,
   serviceEdits,
@@ -13,6 +11,7 @@ import {
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { permitChange } from "../../engine/lifecycle/step-context.ts";
 import { balancerTurns } from "../../engine/model/balancer-order.ts";
+import { acknowledgedSections, identityAtBalancer } from "../../engine/model/pools.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { runConcurrently, withWorkBeside } from "../../remote/machine/concurrently.ts";

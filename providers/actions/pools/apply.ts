@@ -2,7 +2,7 @@
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { withWorkBeside } from "../../remote/machine/concurrently.ts";
-import { serversNeedingOthers } from "../../resources/load-balancer-pool/plan.ts";
+import { serversNeedingOthers } from "./plan.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp, lookAtBalancer } from "./collect.ts";

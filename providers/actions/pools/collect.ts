@@ -1,10 +1,11 @@
 /** One haproxy as it is now. */
-import { askAtApiPort } from "../../cluster/haproxy/api-ports.ts";
 import { type BalancerFacts, balancerFacts } from "../../cluster/haproxy/facts.ts";
-import { balancerProbe, balancerProbeOptions } from "../../cluster/haproxy/probe.ts";
+import { balancerProbe } from "../../cluster/haproxy/probe.ts";
 import { type PoolServer, isRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { askAtApiPort } from "../../engine/model/api-ports.ts";
+import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 
 /** Seconds in which a load balancer must prove itself. */

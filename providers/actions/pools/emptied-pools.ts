@@ -1,11 +1,12 @@
 /** Pools of one haproxy that have only leaving hosts, and which of them `lone-server` may give up. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { apiLines, apiThroughBalancer, identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { clientPorts } from "../../formats/haproxy/binds.ts";
-import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { type HaproxyConfig, apiLines } from "../../formats/haproxy/config.ts";
 import { type ServerLine, portPart, serversOfHost } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 

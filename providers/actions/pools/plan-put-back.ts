@@ -1,15 +1,15 @@
 /** Plans to put a host's server lines back into one haproxy: for a return, and after a blocked drain. */
-import { identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { planBalancer } from "../../resources/load-balancer-pool/plan.ts";
+import { planBalancer } from "./plan.ts";
 
 export interface BalancerReturn {
   /** What is done at the load balancer; undefined: nothing can be, or has to be. */

@@ -2,14 +2,14 @@
 import { clusterFacts } from "../../cluster/api/facts.ts";
 import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { askForOutput, hostOfChange, shortPause, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { withdrawEndpoint } from "../../resources/service-endpoints/apply.ts";
+import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
 import { leavingLeader } from "./plan.ts";
 
 /** A manifest that is already in `disabled/` under its name is kept under a numbered one. */
@@ -59,7 +59,7 @@ export async function waitForPort(
 
 /** Controllers and API off on the leaving host; with `lease`, until other masters hold the controllers' leases. */
 export async function stopStaticPod(context: StepContext, step: Step<"disable-manifest">): Promise<void> {
-  const isApi = step.manifest === "apiserver.yaml";
+  const isApi = step.manifest === apiPod.manifest;
   if (isApi) await withdrawEndpoint(context, step.host);
   await disableManifest(context, step.host, step.manifest, step.port);
   if (isApi) await withdrawEndpoint(context, step.host);

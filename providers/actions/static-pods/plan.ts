@@ -1,13 +1,13 @@
 /** Plans to switch off static pods: the APIs of leaving masters, and any for other plans. */
+import { withdrawCommands } from "../../cluster/api/endpoint-scripts.ts";
 import { type Leases, describeRemainingLeader } from "../../cluster/api/leases.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type KnownHosts, leavingHosts, leavingMasters } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { withdrawCommands } from "../../resources/service-endpoints/plan.ts";
+import { isReachable } from "../../formats/facts.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -43,7 +43,7 @@ export const answeringLeavers = (world: World, change: Change): { host: string; 
 
 export const planStaticPods: Planner = (world, change) =>
   answeringLeavers(world, change).flatMap(({ host, facts }) =>
-    disableManifestSteps(facts, host, "apiserver.yaml", facts.apiPort, false).map((step) => ({
+    disableManifestSteps(facts, host, apiPod.manifest, facts.apiPort, false).map((step) => ({
       ...step,
       commands: [withdrawCommands(leavingHosts(change)[host]?.address ?? host), ...(step.commands ?? [])],
     })),
@@ -62,7 +62,8 @@ export function disableManifestSteps(
   if (!isPodOn(facts, manifest, port)) return [];
   const there = facts.pods.includes(manifest);
   const what =
-    { "controller.yaml": "controllers", "apiserver.yaml": "API", "etcd.yaml": "etcd pod" }[manifest] ?? manifest;
+    { [controllersPod.manifest]: "controllers", [apiPod.manifest]: "API", [etcdPod.manifest]: "etcd pod" }[manifest] ??
+    manifest;
   return [
     {
       do: "disable-manifest",

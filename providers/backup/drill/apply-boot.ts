@@ -1,14 +1,5 @@
 /** Boots a member of etcd and a master's API from their backups, in the closed room, and counts what the API serves. */
 import { freemem } from "node:os";
-import { lastWordsIn } from "../../cluster/master/crash-log.ts";
-import { sumOf } from "../../formats/collections.ts";
-import { parseCount } from "../../formats/etcd/etcdctl-output.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import { waitSeconds } from "../../remote/machine/clock.ts";
-import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
-import type { FoundPrograms } from "./apply-programs.ts";
-import { type Sandbox, type SandboxCommand, inSandbox } from "./apply-sandbox.ts";
 import {
   apiStartScript,
   etcdStartScript,
@@ -20,12 +11,28 @@ import {
   startExitCodes,
   unpackScript,
   withPrograms,
-} from "./boot-scripts.ts";
-import { type MasterBoot, type MemberBoot, networkOfBoot } from "./boot-settings.ts";
-import { requireSnapshotOf } from "./certificates.ts";
+} from "../../cluster/drill/boot-scripts.ts";
+import { type MasterBoot, type MemberBoot, networkOfBoot } from "../../cluster/drill/boot-settings.ts";
+import { requireSnapshotOf } from "../../cluster/drill/certificates.ts";
+import {
+  type CountedObjects,
+  countingSeconds,
+  objectsProbe,
+  parseObjects,
+  unreadKinds,
+} from "../../cluster/drill/objects.ts";
+import { drillProgramNames } from "../../cluster/drill/programs.ts";
+import { lastWordsIn } from "../../cluster/master/crash-log.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { sumOf } from "../../formats/collections.ts";
+import { parseCount } from "../../formats/etcd/etcdctl-output.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { waitSeconds } from "../../remote/machine/clock.ts";
+import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
+import type { FoundPrograms } from "./apply-programs.ts";
+import { type Sandbox, type SandboxCommand, inSandbox } from "./apply-sandbox.ts";
 import { type OpenedArchive, type ProvedBackup, openProvedBackup } from "./collect-set.ts";
-import { type CountedObjects, countingSeconds, objectsProbe, parseObjects, unreadKinds } from "./objects.ts";
-import { drillProgramNames } from "./programs.ts";
 
 export interface BootOrder {
   readonly master: MasterBoot & OpenedArchive;
@@ -120,7 +127,7 @@ async function unpackArchives(sandbox: Sandbox, { master, member, opening }: Boo
       data: await openProvedBackup(backup, opening),
     });
   await unpack(master.backup);
-  await unpack(member.backup, ["/etc/etcd"]);
+  await unpack(member.backup, [masterPaths.etcdFolder]);
   await requireDone(sandbox, namesScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
 }
 

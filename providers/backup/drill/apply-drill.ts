@@ -1,7 +1,10 @@
 /** A drill: chooses a set of backups, proves it, boots it, and compares it with the cluster of today. */
 import { existsSync, lstatSync } from "node:fs";
-import { type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { masterBootOf, memberBootOf, urlOfMember } from "../../cluster/drill/boot-settings.ts";
+import { requireAuthorities } from "../../cluster/drill/certificates.ts";
+import { type CountedObjects, countingSeconds, objectsProbe, parseObjects } from "../../cluster/drill/objects.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
@@ -11,11 +14,8 @@ import type { DecryptionOptions } from "../store/open-archive.ts";
 import { storedBackups } from "../store/stored-sets.ts";
 import { type BootOrder, bootBackups } from "./apply-boot.ts";
 import { type ProgramSources, programsInFolder, programsOfCluster } from "./apply-programs.ts";
-import { masterBootOf, memberBootOf, urlOfMember } from "./boot-settings.ts";
-import { requireAuthorities } from "./certificates.ts";
 import { keepDrill } from "./collect-last-drills.ts";
 import { type ProvedBackup, openForBoot, proveBackup } from "./collect-set.ts";
-import { type CountedObjects, countingSeconds, objectsProbe, parseObjects } from "./objects.ts";
 import { type BootedSet, type DrillReport, certificateEndsOf, drillSummaryOf, lacksOf } from "./report.ts";
 
 export interface DrillOrder extends ProgramSources {
@@ -144,7 +144,7 @@ async function chooseHosts(
     const archive = await openForBoot(candidate, opening);
     const isInPod =
       candidate.host === backup.host
-        ? opened.files.read(`${masterPaths.pods}/etcd.yaml`) !== undefined
+        ? opened.files.read(`${masterPaths.pods}/${etcdPod.manifest}`) !== undefined
         : masters.some(({ host }) => host === candidate.host);
     const member = { ...archive, ...memberBootOf(archive.files, isInPod ? "shell" : "systemd") };
     const memberUrl = urlOfMember(master, member);

@@ -17,7 +17,7 @@ import {
   programCopyScript,
   programProbe,
   requireProgramSize,
-} from "./programs.ts";
+} from "../../cluster/drill/programs.ts";
 
 export interface FoundPrograms {
   /** A name below /programs in the room → a file of this machine. */

@@ -13,7 +13,7 @@ import {
   sandboxPath,
   sandboxScript,
   sandboxTools,
-} from "./sandbox-script.ts";
+} from "../../cluster/drill/sandbox-script.ts";
 
 export interface SandboxAnswer {
   readonly code: number;

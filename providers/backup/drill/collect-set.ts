@@ -11,8 +11,8 @@ import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts"
 import { type DecryptionOptions, openArchive, plainTar } from "../store/open-archive.ts";
 import { storedFileSchema } from "../store/stored-sets.ts";
 import { readEntries } from "../store/tar-entries.ts";
-import { type ArchivedFiles, archivedFilesOf } from "./archived-files.ts";
-import { isUnpackedForBoot } from "./boot-scripts.ts";
+import { type ArchivedFiles, archivedFilesOf } from "../../cluster/drill/archived-files.ts";
+import { isUnpackedForBoot } from "../../cluster/drill/boot-scripts.ts";
 
 const texts = z.array(z.string()).default([]);
 const drillManifest = storedFileSchema.extend({

@@ -5,7 +5,7 @@ import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import { masterPaths, staticPodManifests } from "../../cluster/paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { BackupSet } from "../sets.ts";
-import type { ArchivedFiles } from "./archived-files.ts";
+import type { ArchivedFiles } from "../../cluster/drill/archived-files.ts";
 
 const words = z.string();
 const sentences = z.array(words);

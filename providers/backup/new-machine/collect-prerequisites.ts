@@ -1,5 +1,4 @@
 /** Checks a new machine for packages and images, and queries the remaining masters for the images that they run. */
-import { type Unknown, isReachable } from "../../cluster/host/facts.ts";
 import {
   type NodeImages,
   digestsProbe,
@@ -10,6 +9,7 @@ import {
   pullCommand,
 } from "../../cluster/master/images.ts";
 import { type MachineLacks, machineProbe, parseMissing } from "../../cluster/master/prerequisites.ts";
+import { type Unknown, isReachable } from "../../formats/facts.ts";
 import { type RemoteHost, askHost, askOrUnknown } from "../../remote/host/host.ts";
 
 /**

@@ -1,20 +1,6 @@
 /** Finds the archive for an empty machine, and asks the machine whether it has what that archive needs. */
 import { join } from "node:path";
-import { fileFromBytes } from "../../cluster/host/facts.ts";
-import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { imagesOf } from "../../cluster/master/pod-mounts.ts";
-import type { MachineSeen } from "../../cluster/master/return-facts.ts";
-import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
-import type { ArchiveEntry } from "../../formats/archive-entries.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import type { RemoteHost } from "../../remote/host/host.ts";
-import { lookAtFiles } from "../restore/apply.ts";
-import { type FileDifference, compareFiles } from "../restore/compare.ts";
-import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
-import { collectLacks } from "./collect-prerequisites.ts";
 import {
-  type EntriesToRestore,
-  entriesToRestore,
   factsOnceRestored,
   flawOfArchive,
   hasApiManifest,
@@ -24,7 +10,19 @@ import {
   packagesPath,
   pathsToRestore,
   unsavedSettings,
-} from "./files.ts";
+} from "../../cluster/archive/master-files.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { imagesOf } from "../../cluster/master/pod-mounts.ts";
+import type { MachineSeen } from "../../cluster/master/return-facts.ts";
+import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
+import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { fileFromBytes } from "../../formats/facts.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { lookAtFiles } from "../restore/apply.ts";
+import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
+import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
+import { collectLacks } from "./collect-prerequisites.ts";
 
 /** A machine that has its own may boot from a SAN by it. openshift-ansible does not replace the file either. */
 const multipathConf = "/etc/multipath.conf";

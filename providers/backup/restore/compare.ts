@@ -1,5 +1,8 @@
 /** Which entries of an archive are put back on a host, which are left out or refused, and what that changes there. */
+import { manifestPaths } from "../../cluster/archive/master-files.ts";
 import { isHomeKubeconfig } from "../../cluster/credentials/paths.ts";
+import { pathsBeyond } from "../../cluster/master/pod-mounts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import { sdnStateFiles } from "../../cluster/sdn-files.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -171,32 +174,44 @@ export function restoreFileNames(path: string, run: string): RestoreFileNames {
   return { folder, stem: beside(`.${name}.restore-`), kept: beside(`${dot}${name}.before-restore-${run}`) };
 }
 
-/** What reads the files, and how to make it read them again. That is only said, not done. */
-const readers: readonly [below: RegExp, advice: string][] = [
-  [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
-  [
-    /^etc\/origin\/master(\/|$)/,
-    "API and controllers, one master after the other: /usr/local/bin/master-restart api; /usr/local/bin/master-restart controllers",
-  ],
-  [/^etc\/origin\/node\/pods(\/|$)/, "nothing: the node service has seen the static pods' manifests by itself"],
-  [
-    /^etc\/(origin\/node(?!\/pods(\/|$))|cni)(\/|$)/,
-    "the node service: systemctl restart origin-node (atomic-openshift-node)",
-  ],
-  [
-    /^etc\/sysconfig\/flanneld$/,
-    "flannel: systemctl --job-mode=ignore-dependencies restart flanneld (a plain restart takes docker and every container along)",
-  ],
-  [/^etc\/sysconfig\/docker/, "docker: systemctl restart docker (it restarts every container)"],
-  [/^etc\/sysconfig\/iptables/, "iptables: systemctl restart iptables, then docker and the node service"],
-  [/^etc\/firewalld(\/|$)/, "firewalld, if it is active: firewall-cmd --reload"],
-  [/^etc\/multipath\.conf$/, "multipathd: systemctl reload multipathd"],
-  [/^etc\/tuned(\/|$)/, "tuned: systemctl restart tuned"],
-  [/^etc\/systemd\//, "systemd: systemctl daemon-reload, then restart that unit"],
-  [/^etc\/dnsmasq\./, "dnsmasq: systemctl restart dnsmasq"],
-  [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],
-];
+const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
+  path,
+  type: "folder",
+  mode,
+  uid: 0,
+  gid: 0,
+  size: 0,
+});
 
-/** One line for each thing that reads one of these paths. */
-export const restartAdvice = (paths: readonly string[]): string[] =>
-  readers.filter(([below]) => paths.some((path) => below.test(path))).map(([, advice]) => advice);
+export interface EntriesToRestore {
+  /** Folders that the archive does not describe: they are made where the machine has none. */
+  readonly folders: readonly ArchiveEntry[];
+  /** Files and folders, without the three manifests. */
+  readonly files: readonly ArchiveEntry[];
+  readonly links: readonly ArchiveEntry[];
+}
+
+/** @throws Refusal for what cannot be put back */
+export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readonly string[]): EntriesToRestore {
+  const isWanted = ({ path }: ArchiveEntry): boolean => !manifestPaths.includes(`/${path}`);
+  const files = chooseEntries(entries, { files: paths, skipLinks: true }).chosen.filter(isWanted);
+  const links = withoutSelfLinks(entries).filter(
+    (entry) =>
+      ["link", "symlink"].includes(entry.type) &&
+      isWanted(entry) &&
+      pathsBeyond(paths, [`/${entry.path}`]).length === 0,
+  );
+  const chosen = new Set(files.map(({ path }) => path));
+  const loose = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
+  if (loose !== undefined)
+    throw new Refusal(
+      "restore-unsafe",
+      `${JSON.stringify(`/${loose.path}`)} is a hard link to a file that is not put back`,
+    );
+  const above = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
+    const parts = path.split("/").slice(1, -1);
+    return parts.map((_part, at) => parts.slice(0, at + 1).join("/"));
+  });
+  const folders = [...new Set(above)].filter((path) => !chosen.has(path)).map((path) => syntheticFolder(path));
+  return { folders: [...folders, syntheticFolder("var/lib/etcd", "0700")], files, links };
+}

@@ -1,11 +1,11 @@
 /** Copies the backup that a host has just made, proves the copy, and gives both their final names. */
 import { join } from "node:path";
+import type { StoredFile } from "../../engine/lifecycle/probes.ts";
 import type { BackupKind, BackupPlace } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { BackupOptions } from "../apply-archive.ts";
-import type { StoredFile } from "./local-archive.ts";
 import { type ArrivedFile, receiveFile } from "./receive.ts";
 import { sealOnHost, storedBackup } from "./verify-copy.ts";
 

@@ -2,21 +2,10 @@
 import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { ArchiveState, StoredFile } from "../../engine/lifecycle/probes.ts";
 
 /** Archives up to so many bytes are hashed to detect a change; larger ones are compared by size. */
 const hashedUpTo = 256 * 1024 * 1024;
-
-/** A backup on this machine. Size and hash are of the plain bytes; `stored` has those of an encrypted file. */
-export interface StoredFile {
-  /** On this machine. */
-  archive: string;
-  /** Hexadecimal. */
-  sha256: string;
-  bytes: number;
-  stored?: { sha256: string; bytes: number };
-}
-
-export type ArchiveState = "there" | "gone" | "altered";
 
 /**
  * Whether an archive is still what was recorded (sha256 up to 256 MiB, above that the size).

@@ -1,13 +1,11 @@
 /** Recorded archives that are gone or altered. Those of hosts that have left cannot be taken again. */
-import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
-import type { Outputs } from "../../engine/lifecycle/resource-definition.ts";
-import { filterKeys } from "../../formats/collections.ts";
-import { type StoredFile, lostBackups } from "./local-archive.ts";
+import type { LocalProbes, StoredFile } from "../../engine/lifecycle/probes.ts";
+import type { StepRecord } from "../../engine/lifecycle/resource-definition.ts";
+import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { lostBackups } from "./local-archive.ts";
 
 /** By host. */
-type ArchiveRecords = Readonly<Record<string, StoredFile>>;
-
-export const archiveRecordsIn = (stored: unknown): ArchiveRecords => (stored ?? {}) as ArchiveRecords;
+export type ArchiveRecords = Readonly<Record<string, StoredFile>>;
 
 /** The lost archives of one output, one line each. */
 export interface LostArchives {
@@ -34,13 +32,24 @@ export async function findLostArchives(
 const finalRemedy = "its host has left, so it cannot be taken again, and `up` removes its record";
 
 /** The output `notes`, which the next plan shows. */
-export const notesOfLoss = ({ final }: LostArchives): Outputs => (final.length === 0 ? {} : { notes: final });
+export const notesOfLoss = ({ final }: LostArchives): { notes?: string[] } =>
+  final.length === 0 ? {} : { notes: final };
 
 /**
  * The records without those whose loss is pending. An update adds the archives that it has taken; any other lost one
  * would be pending again after every refresh.
  */
-export function withoutLostRecords(records: ArchiveRecords, { pending }: Outputs): ArchiveRecords {
-  const lines = Array.isArray(pending) ? pending.map(String) : [];
-  return filterKeys(records, (_host, { archive }) => !lines.some((line) => line.startsWith(`${archive} is `)));
-}
+export const withoutLostRecords = (records: ArchiveRecords, pending: readonly string[] = []): ArchiveRecords =>
+  filterKeys(records, (_host, { archive }) => !pending.some((line) => line.startsWith(`${archive} is `)));
+
+/** The records of this run's backup steps, by host. */
+export const archiveRecordsOf = (records: readonly StepRecord[]): ArchiveRecords =>
+  Object.fromEntries(
+    records.flatMap(({ step, record }) => (step.do === "backup" ? [[step.host, record as StoredFile]] : [])),
+  );
+
+export const withLaterArchives = (
+  records: ArchiveRecords,
+  kind: "master" | "etcd-config",
+  probes: LocalProbes,
+): Promise<ArchiveRecords> => awaitValues(records, (record) => probes.orLaterBackup(record, kind));

@@ -6,6 +6,7 @@ import type { ReadableStream } from "node:stream/web";
 import { createGunzip } from "node:zlib";
 import { Decrypter } from "age-encryption";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { toWebStream } from "../../remote/machine/encryption.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 
 export interface DecryptionOptions {
@@ -69,9 +70,6 @@ export async function plainTar(path: string, options: DecryptionOptions = {}): P
 
 /** The unpacked bytes; an error of the source becomes one of this stream. */
 export const gunzipped = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
-
-/** node's web streams and the DOM's have one shape and two types. */
-export const toWebStream = (stream: Readable): globalThis.ReadableStream<Uint8Array> => Readable.toWeb(stream);
 
 async function identityIn(path: string, file: string | undefined): Promise<string> {
   if (file === undefined)

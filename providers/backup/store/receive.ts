@@ -10,7 +10,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import { type Encryption, encryptBytes } from "./encrypt.ts";
+import { type Encryption, encryptBytes } from "../../remote/machine/encryption.ts";
 import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
 

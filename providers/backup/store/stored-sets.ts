@@ -2,12 +2,13 @@
 import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
+import type { StoredFile } from "../../engine/lifecycle/probes.ts";
 import { type BackupKind, backupRunIn } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
 import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
-import { type StoredFile, archiveState, isUnaltered, readManifest } from "./local-archive.ts";
+import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 
 const namesIn = (folder: string): Promise<string[]> =>
   readdir(folder).then(

@@ -1,11 +1,11 @@
 /** Compares the two copies of a backup, and gives the host's its final name. */
 import { type ArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardScript, sealScript, verifyScript } from "../../cluster/archive/shell.ts";
+import type { StoredFile } from "../../engine/lifecycle/probes.ts";
 import type { BackupPlace } from "../../formats/backup-names.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import type { StoredFile } from "./local-archive.ts";
 import type { ArrivedFile } from "./receive.ts";
 
 /**

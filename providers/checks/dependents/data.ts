@@ -1,20 +1,20 @@
 /** The data that a host serves or stores. A drain moves none of it. */
-import { firstFew, hasPodEnded, namespacedName } from "../../actions/drain/dry-run.ts";
+import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
+import { serverMatcher } from "./server-names.ts";
 import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { PersistentVolume, RemoteSources } from "../../cluster/api/volumes.ts";
-import { ifKnown, ifReachable } from "../../cluster/host/facts.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import { type Dependent, type Dependents, type Loss, joinDependents } from "../../engine/model/dependent.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { ifKnown, ifReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
-import { serverMatcher } from "./server-names.ts";
+import { firstFew, hasPodEnded, namespacedName } from "../../actions/drain/dry-run.ts";
 
 export function findStoredData(name: string, world: World, change: Change): Dependents {
   const { storage, room } = world;

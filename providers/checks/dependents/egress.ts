@@ -2,13 +2,13 @@
 import { firstFew } from "../../actions/drain/dry-run.ts";
 import type { EgressFacts, EgressProject, HostSubnet } from "../../cluster/api/egress.ts";
 import { type HostEgress, patchSubnetWords } from "../../cluster/api/host-egress.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
+import { ocCommand } from "../../cluster/commands.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import type { Dependent, Dependents, Loss } from "../../engine/model/dependent.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { commonPrefixLength } from "../../formats/addresses.ts";
-import { sh } from "../../formats/text/quote.ts";
+import { ifReachable } from "../../formats/facts.ts";
 
 export function findEgressProjects(name: string, world: World, change: Change): Partial<Dependents> {
   const { egress } = world;
@@ -93,7 +93,7 @@ function moveCommands(
   ips: readonly string[],
   target: HostSubnet | undefined,
 ): { release: string; take: string } {
-  const patch = (node: string, fields: Partial<HostEgress>): string => sh`oc ${patchSubnetWords(node, fields)}`;
+  const patch = (node: string, fields: Partial<HostEgress>): string => ocCommand(patchSubnetWords(node, fields));
   const { name = "OTHER-NODE", egressIPs = [], egressCIDRs = [] } = target ?? {};
   return from.egressCIDRs.length > 0
     ? {

@@ -2,10 +2,10 @@
 import { staysOnNode } from "../../actions/drain/dry-run.ts";
 import type { RoomNode, RoomPod } from "../../cluster/api/capacity-facts.ts";
 import { type HostPath, type PersistentVolume, meetsNodeTerms } from "../../cluster/api/volumes.ts";
-import { ifKnown, ifReachable } from "../../cluster/host/facts.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { ifKnown, ifReachable } from "../../formats/facts.ts";
 
 /** Runtime state, logs, devices and the host's own settings. */
 const systemPath =

@@ -1,11 +1,11 @@
 /** Whether the server of a volume is a given host, by any of its names or addresses. */
 import type { ServerAddresses } from "../../cluster/api/storage.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { logInsOf } from "../../engine/model/change-hosts.ts";
 import { isDistinctive } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral, mayBeSameHost } from "../../formats/addresses.ts";
+import { ifReachable } from "../../formats/facts.ts";
 
 /** Every name and address of a host. */
 function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {

@@ -2,11 +2,11 @@
 import { isRouterOrRegistryPod, isRouterPod, rehearseRoom, workloadNameOf } from "../../actions/drain/capacity.ts";
 import { namespacedName, staysOnNode } from "../../actions/drain/dry-run.ts";
 import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
-import { ifKnown } from "../../cluster/host/facts.ts";
 import type { Dependent, Dependents } from "../../engine/model/dependent.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { ifKnown } from "../../formats/facts.ts";
 
 const workloadOf = (pod: RoomPod): string => namespacedName({ namespace: pod.namespace, name: workloadNameOf(pod) });
 

@@ -1,5 +1,4 @@
 /** Members that somebody removed by hand, and that the APIs' lists of etcd still have. */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { leavingHosts, retiredMasters, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../../engine/model/identity.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
@@ -7,6 +6,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";

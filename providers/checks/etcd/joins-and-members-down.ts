@@ -1,10 +1,11 @@
 /** May a member be joined again? And what is told of members that are down, as acknowledged. */
 import { objectionsOfHost, objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { membersDown, rejoiningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
 import { type World, memberDownRisk } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
@@ -30,7 +31,7 @@ export const checkJoins: PreflightCheck = (world, change) => {
 /** A member that has just joined may still be catching up. */
 function refuseIllAgain(host: string, { hosts }: World): Refusal[] {
   const facts = hosts[host];
-  if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes("etcd.yaml")) return [];
+  if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes(etcdPod.manifest)) return [];
   const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdSeen}): repair it, or take it out by \`etcd: false\` in its line`;
   return [new Refusal("join-unfinished", text, { about: host })];
 }
@@ -39,7 +40,7 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
   const skipped = membersDown(change).map((name) => {
     const facts = hosts[name];
     const why = isReachable(facts) ? (facts.etcd?.detail ?? facts.etcdSeen) : escapeControls(facts?.unreachable ?? "");
-    return `the etcd member of ${name} is down (${why}), as acknowledged: it counts against the quorum, and its /etc/etcd is neither backed up nor edited until it is back`;
+    return `the etcd member of ${name} is down (${why}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
   });
   const needless = change.settings.acknowledge
     .filter(

@@ -5,7 +5,6 @@
  * - only a master whose member this program took out is joined
  * - what an earlier run began goes on until its end is recorded, or the cluster shows it done
  */
-import { type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
 import { hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { type Situation, settleOperation } from "../../engine/ledger/decision.ts";
 import {
@@ -37,10 +36,10 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { type ClusterHosts, addressesOf, asMembers, hasRole } from "../../formats/roles.ts";
 import { isAddress, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { planInventoryReturn } from "../../resources/ansible-inventory/plan-return.ts";
 import { formerMembers } from "./former-members.ts";
 
 /**
@@ -145,7 +144,7 @@ function decideRejoin(name: string, address: string, situation: Situation): Oper
   const joining = withRejoining(change, [name]);
   /** Doubt counts as yes. */
   const isDue = (counts: (step: Step) => boolean): boolean =>
-    [...clusterPlans(change), planInventoryReturn].some(
+    [...clusterPlans(change), change.planners.inventoryReturn].some(
       (plan) => unlessRefused(() => plan(world, joining))?.some(counts) ?? true,
     );
   const rejoin: Operation<"etcd"> =

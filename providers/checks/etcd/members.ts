@@ -1,5 +1,5 @@
 /** The members of etcd must be those of the declared hosts, and those that stay must be healthy. */
-import { type HostAddresses, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -9,11 +9,11 @@ import { hostsOfMembers } from "../../engine/model/identity.ts";
 import { memberOfHost, membersFitting, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import { snapshotEndpoint } from "../../resources/etcd-snapshot/plan.ts";
 import { orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { membersReported } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";

@@ -6,13 +6,14 @@ import {
   decideRemovals,
   quorumState,
 } from "../../cluster/etcd/quorum.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
+import { etcdPod } from "../../cluster/paths.ts";
 import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
 import { nobodyLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
 import { asRepaired } from "../broken-hosts.ts";
@@ -85,7 +86,7 @@ function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly s
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return stayingMasters(change).some((other) => staysAs(other, change, "etcd"));
-  return !isEtcdApart(stayingHosts(change)) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts);
+  return !isEtcdApart(stayingHosts(change)) || facts.disabledPods.includes(etcdPod.manifest) || canHaveEtcd(facts);
 };
 
 /** Too few masters are a risk even where etcd has hosts of its own. */

@@ -1,9 +1,5 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
-import { collectCleanupFacts } from "../../actions/hosts-file/collect.ts";
-import { findClusterUse, findRunHold } from "../../actions/hosts-file/due.ts";
-import { judgeEntries } from "../../actions/hosts-file/verdicts.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
 import { withRecordedEnds } from "../../engine/ledger/ends.ts";
 import { type Ledger, type Removal, fieldOf } from "../../engine/ledger/ledger.ts";
@@ -12,18 +8,20 @@ import { withLogIns } from "../../engine/model/change-edits.ts";
 import { logInsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { withSeenNames } from "../../engine/model/host-names.ts";
 import { differingMachine } from "../../engine/model/identity.ts";
+import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { credentialsToHandle } from "../../engine/pages/follow-up.ts";
-import type { RetirementRecord } from "../../engine/pages/retirement-record.ts";
+import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { inChunks, ownValue } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
-import { mastersAwaitingRestart } from "../../resources/master-config/plan.ts";
-import { retiredAs } from "../../resources/retirement-report/plan.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findStoredData } from "../dependents/data.ts";
-import { objectionToDestroying } from "../destroying-credentials.ts";
+import { objectionToDestroying, retiredAs } from "../destroying-credentials.ts";
+import { collectCleanupFacts } from "../hosts-file/collect.ts";
+import { findClusterUse, findRunHold } from "../hosts-file/due.ts";
+import { judgeEntries } from "../hosts-file/verdicts.ts";
 import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
@@ -54,10 +52,9 @@ export async function collectFollowUp(
   session: Session,
   stored: StoredRetirements,
   names: readonly string[],
-  removals: Change["removals"],
 ): Promise<FollowUpFacts> {
   if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
-  const basis = { settings: session.settings, removals };
+  const basis = session.chain.basis(session.settings);
   const retiring = changeRetiring(names, stored.ledger, basis);
   // the session takes the SSH settings of deleted lines from the change
   const wanted = withLogIns(changeOf(withNothingOpen(stored.ledger), basis), logInsOf(retiring));

@@ -1,13 +1,9 @@
 /** What is known about the retired hosts when they are checked again. */
-import type { FileVerdicts } from "../../actions/hosts-file/verdicts.ts";
+import type { FileVerdicts } from "../hosts-file/verdicts.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { RetiredAs } from "../../cluster/credentials/table.ts";
-import type { Unreachable } from "../../cluster/host/facts.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { Removal } from "../../engine/ledger/ledger.ts";
-
-/** The machine that answers at an address. With another host key, no command was sent to it. */
-export type MachineAnswer = { readonly machineId: string } | { readonly hasOtherHostKey: true } | Unreachable;
 
 export type FormerHostState =
   /** Its retirement was interrupted. */

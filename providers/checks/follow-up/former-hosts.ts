@@ -1,5 +1,4 @@
 /** The retired hosts of a ledger, and what the cluster shows about them. */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
 import {
   type HostRecord,
@@ -10,14 +9,15 @@ import {
 } from "../../engine/ledger/ledger.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
+import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import type { Change, ChangeBasis, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { isTraceUnknown } from "../host-identities.ts";
 import type { FormerHostState } from "./facts.ts";
 
 /** The operation that retired each host. One that only edited lists has retired nothing. */
@@ -28,11 +28,7 @@ export const retiringOperations = ({ hosts }: Ledger): Record<string, Removal> =
   });
 
 /** The change in which these hosts leave again. It is for questions, and no run ever carries it out. */
-export function changeRetiring(
-  names: readonly string[],
-  ledger: Ledger,
-  basis: Pick<Change, "settings" | "removals">,
-): Change {
+export function changeRetiring(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
   const ids = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
   const reopened = updateOperations(withNothingOpen(ledger), ({ operation }) =>
     ids.has(operation.id) ? { state: "open" } : undefined,

@@ -5,15 +5,15 @@
 import { parse } from "yaml";
 import { z } from "zod";
 import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { ApiUrl } from "../../cluster/leftovers/places.ts";
 import { apiCertificatePath } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { identityOf, usualApiPort } from "../../engine/model/identity.ts";
+import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { bracketed, canonicalAddress } from "../../formats/addresses.ts";
+import { bracketed, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { isReachable } from "../../formats/facts.ts";
 
 /** A master that stays, and what its configuration says of the API's names. */
 interface ApiServer {

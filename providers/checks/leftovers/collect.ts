@@ -1,26 +1,13 @@
 /** Asks every host that can be reached, and the cluster, who still names the hosts that leave. Reads only. */
-import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
-import { largestFile } from "../../cluster/host/framed-output.ts";
-import type { HostPatterns } from "../../cluster/host/patterns.ts";
-import { clusterLeftovers, clusterLeftoversScript } from "../../cluster/leftovers/cluster.ts";
-import {
-  type HostLeftovers,
-  type Leftovers,
-  hostLeftovers,
-  hostLeftoversScript,
-} from "../../cluster/leftovers/host-files.ts";
-import { nodeFacts } from "../../cluster/master/facts.ts";
-import { nodeProbe } from "../../cluster/master/probe.ts";
+import type { HostLeftovers, Leftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
 import { type LookAccess, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
-import type { Probes, SearchedHost, SearchedNode } from "../../engine/lifecycle/probes.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { sh } from "../../formats/text/quote.ts";
-import { askHost } from "../../remote/host/host.ts";
-import { leavingPatterns } from "./findings.ts";
 
 /** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
 export function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
@@ -57,35 +44,6 @@ function earlierSearch(
 ): HostLeftovers | undefined {
   return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
 }
-
-const looking = (deadline: number) => ({
-  what: "looking for who names the leaving hosts",
-  deadline,
-  limit: 2 ** 20,
-});
-
-const namesOf = (hosts: readonly SearchedHost[]): string[] => hosts.map(({ name }) => name);
-const patternsOf = (hosts: readonly SearchedHost[]): HostPatterns[] => hosts.map(({ words }) => words);
-
-export const probeHostLeftovers: Probes["hostLeftovers"] = (host, retiring) =>
-  askHost(host, hostLeftoversScript(patternsOf(retiring)), looking(30), (stdout) =>
-    hostLeftovers(stdout, namesOf(retiring)),
-  );
-
-const betweenAnswers = "-- leftovers --";
-
-export const probeSearchedNode: Probes["searchedNode"] = (host, retiring) => {
-  const script = [nodeProbe(), sh`echo ${betweenAnswers}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
-  return askHost(host, script, { ...looking(90), limit: 8 * largestFile }, (stdout) => {
-    const [facts = "", found = ""] = stdout.split(`\n${betweenAnswers}\n`);
-    return { ...nodeFacts(facts), search: { retiring, found: hostLeftovers(found, namesOf(retiring)) } };
-  });
-};
-
-export const probeClusterLeftovers: Probes["clusterLeftovers"] = (host, retiring) =>
-  askHost(host, clusterLeftoversScript(patternsOf(retiring)), looking(90), (stdout) =>
-    clusterLeftovers(stdout, namesOf(retiring)),
-  );
 
 /** Through a master that stays and answers; a second one is asked when the first cannot tell all. */
 async function askCluster(

@@ -2,9 +2,8 @@
  * Each leftover, with the resource that removes it or with advice for the administrator. A resource counts only if its
  * planned edit really takes the host out of that line: a table of files would promise more than is done.
  */
-import { deletableLines, judgeEntries } from "../../actions/hosts-file/verdicts.ts";
-import { type Unreachable, isReachable } from "../../cluster/host/facts.ts";
-import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "../../cluster/host/patterns.ts";
+import { deleteNodeCommand } from "../../cluster/commands.ts";
+import { type HostPatterns, linesNaming } from "../../cluster/host/patterns.ts";
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
 import type { Asker, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
@@ -12,47 +11,17 @@ import { objectAdvice, objectWords } from "../../cluster/leftovers/objects.ts";
 import { type AdviceFacts, adviceFor, isKubeconfig } from "../../cluster/leftovers/places.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
-import {
-  isLeaving,
-  keepsBalancer,
-  leavesAs,
-  leavingAs,
-  leavingHostNames,
-  leavingHosts,
-  stayingHosts,
-  staysAs,
-} from "../../engine/model/change-hosts.ts";
-import { hostApiPort, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
-import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { isLeaving, keepsBalancer, leavingHostNames, staysAs } from "../../engine/model/change-hosts.ts";
+import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
+import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { canonicalAddress } from "../../formats/addresses.ts";
-import { mapValues } from "../../formats/collections.ts";
+import { canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
+import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { deletableLines, judgeEntries } from "../hosts-file/verdicts.ts";
 import { apiUrls } from "./api-url.ts";
-
-/** It only leaves etcd, and is declared as something else or is a Node. */
-export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
-  !leavesAs(name, change, "master", "node") &&
-  (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
-
-/** What is looked for, of each leaving host that is still visited. */
-export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
-  const { settings } = change;
-  const others = Object.fromEntries(
-    Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
-  );
-  // a node that keeps its etcd member or its load balancer is still named rightly
-  return Object.keys(leavingAs(change, "master", "etcd", "node"))
-    .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
-    .map((name) => {
-      if (staysOtherwise(name, world, change))
-        return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
-      const alike = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
-      return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
-    });
-}
 
 /** Everything that still names a host that leaves; empty when nobody looked for leftovers. */
 export function leftoverFindings(world: World, change: Change): Finding[] {
@@ -132,10 +101,10 @@ const isThroughOwnBalancer = (url: string, name: string, change: Change): boolea
 function askerOf(path: string, on: string, change: Change): Asker | undefined {
   // its kubelet was stopped when it was retired
   if (keepsBalancer(on, change) && !staysAs(on, change, "node")) return undefined;
-  if (path.startsWith("/etc/origin/node/")) return "kubelet";
+  if (path.startsWith(`${masterPaths.nodeFolder}/`)) return "kubelet";
   if (!staysAs(on, change, "master")) return undefined;
   if (path === masterPaths.adminKubeconfig) return "oc";
-  return path === "/etc/origin/master/openshift-master.kubeconfig" ? "controllers" : undefined;
+  return path === masterPaths.controllersKubeconfig ? "controllers" : undefined;
 }
 
 /** Kubeconfigs whose current context leads to a leaving host. */
@@ -239,7 +208,7 @@ function nodeFindings(world: World, change: Change, plans: RemovalSteps): Findin
       lines: [],
       outcome: hasStep(plans, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
         ? { fixedBy: "NodeRemoval" }
-        : { left: `\`oc delete node ${nodeNameOf(name, change)}\`` },
+        : { left: `\`${deleteNodeCommand(nodeNameOf(name, change))}\`` },
     }));
 }
 

@@ -1,8 +1,8 @@
 /** The leftovers as sentences, bounded in number: one sentence covers the same file on many hosts. */
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
 
 /** The hosts, files and objects that could not be searched; one line each. */

@@ -1,6 +1,4 @@
 /** A newly declared master must work as one already: with a Node, an endpoint, and a place in the pools. */
-import { identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
-import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import {
   adoptedMasters,
   allWithRole,
@@ -12,14 +10,15 @@ import {
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import { planInventoryReturn } from "../../resources/ansible-inventory/plan-return.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 
 /** Only new masters are checked; later drift is reported by the resources. */
@@ -82,7 +81,8 @@ function missingFromEtcdGroup(name: string, world: World, change: Change): strin
   const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
   const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
-  const isManual = listed?.length === 0 && unlessRefused(() => planInventoryReturn(world, change))?.length === 0;
+  const isManual =
+    listed?.length === 0 && unlessRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
   return isManual ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
 }
 

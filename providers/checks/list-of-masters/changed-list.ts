@@ -1,5 +1,4 @@
 /** Refused changes of the list: a new address, and a retired master elsewhere. */
-import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
 import { type Ledger, type Removal, removalsOn } from "../../engine/ledger/ledger.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
@@ -7,6 +6,7 @@ import { nodeNameOf } from "../../engine/model/identity.ts";
 import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
 import { retiredWhen } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";

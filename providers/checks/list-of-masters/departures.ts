@@ -6,8 +6,8 @@
  * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
  */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
-import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { apiPod } from "../../cluster/paths.ts";
 import type { Situation } from "../../engine/ledger/decision.ts";
 import {
   type Identity,
@@ -32,21 +32,17 @@ import {
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
+import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { differingMachine, identityOf } from "../../engine/model/identity.ts";
 import type { Change, Foothold, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import {
-  type ClusterTrace,
-  type IdentityKind,
-  clusterTraceOf,
-  identityOfRetiring,
-  isTraceUnknown,
-} from "../host-identities.ts";
+import { type IdentityKind, identityOfRetiring } from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";
@@ -138,7 +134,7 @@ export function refuseOldState(
   const before = linesIn(ledger, "master");
   const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
   const gone = Object.keys(deleted).filter((name) => name in named || name in over);
-  const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") === true;
+  const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === true;
   const masters = filterKeys(deleted, (name) => !gone.includes(name) && hasApi(name));
   return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
     const whole = Object.keys(hosts);

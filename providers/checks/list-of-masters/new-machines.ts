@@ -1,18 +1,19 @@
 /** May an empty machine become a master again, from that master's archive? */
 import { etcdRefusals } from "../../actions/etcd/health.ts";
-import { type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
+import { hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type Judgement, joinJudgements } from "../../engine/model/check-result.ts";
+import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { archiveDue, losingMember, lostMemberOf } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { countedNoun } from "../../engine/pages/layout.ts";
-import { hasHostName } from "../../formats/addresses.ts";
+import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { archiveDue, losingMember, lostMemberOf } from "../../resources/master-return/new-machine/plan.ts";
 import { brokenHosts } from "../broken-hosts.ts";
-import { changedRiskOf, clusterTraceOf } from "../host-identities.ts";
+import { changedRiskOf } from "../host-identities.ts";
 
 /** What is left where a master cannot come back. */
 export const scaleUpInstead =

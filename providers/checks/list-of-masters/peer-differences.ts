@@ -1,15 +1,15 @@
 /** A master that comes back with old keys would break the other masters too. */
-import { ifKnown } from "../../cluster/host/facts.ts";
 import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import type { Judgement } from "../../engine/model/check-result.ts";
+import { archiveDue } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { ifKnown } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { archiveDue } from "../../resources/master-return/new-machine/plan.ts";
 import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
 import { scaleUpInstead } from "./new-machines.ts";
 

@@ -1,25 +1,22 @@
 /** May a retired master come back? */
 import { refuseEndingCertificates } from "../../actions/etcd/health.ts";
 import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
-import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, joinJudgements, refusalsFrom } from "../../engine/model/check-result.ts";
 import { differingMachine, identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
-import { asJoining, retiredWhen } from "../../engine/model/returns.ts";
+import { archiveDue, asJoining, ownMasterConfig, retiredWhen, withoutLostMember } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { differingSettings } from "../../formats/master-config-diff.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { archiveDue, withoutLostMember } from "../../resources/master-return/new-machine/plan.ts";
-import { ownMasterConfig } from "../../resources/master-return/plan-host.ts";
-import { planReturn } from "../../resources/master-return/plan.ts";
 import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
 import { judgeAgainstPeers } from "./peer-differences.ts";
 
@@ -60,7 +57,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
     };
     return [judgement, judgeAgainstPeers(name, facts, world, change), judgeNewMachine(name, world, change)];
   });
-  return joinJudgements([...hosts, { refusals: refusalsFrom(() => planReturn(world, change)) }]);
+  return joinJudgements([...hosts, { refusals: refusalsFrom(() => change.planners.masterReturn(world, change)) }]);
 };
 
 interface ComparedHost {
@@ -77,7 +74,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
   const refusal = (code: RefusalCode, why: string): Refusal =>
     new Refusal(code, `${name} cannot come back: ${why}`, { about: `${name} ${why}` });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
-  const manifests = ["apiserver.yaml", "controller.yaml", ...(needsEtcd ? ["etcd.yaml"] : [])];
+  const manifests = [apiPod.manifest, controllersPod.manifest, ...(needsEtcd ? [etcdPod.manifest] : [])];
   const lacking = [
     ...manifests
       .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
@@ -97,8 +94,8 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
   if (returningHosts(change)[name]?.wasOut !== true) return;
   const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
   const authorities = [
-    ["/etc/origin/master/ca.crt", like.trust.openshift, facts.trust.openshift],
-    ["/etc/etcd/ca.crt", hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
+    [masterPaths.masterCa, like.trust.openshift, facts.trust.openshift],
+    [masterPaths.etcdCa, hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
   ] as const;
   for (const [path, theirs, own] of authorities)
     // the first hash is the file's, the others are of its certificates
@@ -117,7 +114,11 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
 
 /** The machine serves something else by now; a static pod that a killed run has just switched off ends by itself. */
 function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
-  const ports = { "apiserver.yaml": facts.apiPort, "controller.yaml": 8444, ...(hasEtcd && { "etcd.yaml": 2379 }) };
+  const ports = {
+    [apiPod.manifest]: facts.apiPort,
+    [controllersPod.manifest]: controllersPod.port,
+    ...(hasEtcd && { [etcdPod.manifest]: etcdPod.port }),
+  };
   return Object.entries(ports)
     .filter(
       ([manifest, port]) =>

@@ -5,8 +5,8 @@
  * - one that was reinstalled by openshift-ansible, or that its retirement has left whole, is adopted instead
  * - a return goes on until its end is recorded; once the Node is restored, nothing more is done on the host itself
  */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { hasEtcdManifest, isEmptyMachine, isManifestDisabled } from "../../cluster/master/facts.ts";
+import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { type Situation, settleOperation } from "../../engine/ledger/decision.ts";
 import {
   type Identity,
@@ -19,15 +19,16 @@ import {
 } from "../../engine/ledger/ledger.ts";
 import { withReturning } from "../../engine/model/change-edits.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
+import { clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { differingMachine } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
+import { isOutOfPool } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { planInventoryReturn } from "../../resources/ansible-inventory/plan-return.ts";
-import { isOutOfPool } from "../../resources/load-balancer-pool/plan.ts";
-import { clusterTraceOf, confirmedMachine, isTraceUnknown } from "../host-identities.ts";
+import { confirmedMachine } from "../host-identities.ts";
 import { lacksCompletion } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
@@ -157,7 +158,7 @@ function hasRegisteredAgain(name: string, was: Identity, situation: Situation): 
   const facts = ifReachable(world.hosts[name]);
   if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
   const isDisabled = (manifest: string): boolean => isManifestDisabled(facts, manifest);
-  return isReinstalled(name, was, situation) && ["apiserver.yaml", "controller.yaml"].some(isDisabled);
+  return isReinstalled(name, was, situation) && [apiPod.manifest, controllersPod.manifest].some(isDisabled);
 }
 
 /** Everything that a retirement stops on the host is running, and the host gets pods and traffic. */
@@ -166,7 +167,7 @@ function isInService(name: string, situation: Situation): boolean {
   const facts = ifReachable(world.hosts[name]);
   return (
     facts?.readiness.ready === true &&
-    ["apiserver.yaml", "controller.yaml"].every((manifest) => facts.pods.includes(manifest)) &&
+    [apiPod.manifest, controllersPod.manifest].every((manifest) => facts.pods.includes(manifest)) &&
     (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true) &&
     facts.nodeService?.active === true &&
     clusterTraceOf(name, world, change).node?.unschedulable === false &&
@@ -184,6 +185,6 @@ export function isMissingFromLists(name: string, { world, change }: Situation): 
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
   return (
     lacksCompletion(name, world, change, isListEdit) ||
-    unlessRefused(() => planInventoryReturn(world, withReturning(change, {})))?.length !== 0
+    unlessRefused(() => change.planners.inventoryReturn(world, withReturning(change, {})))?.length !== 0
   );
 }

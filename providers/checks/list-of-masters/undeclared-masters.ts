@@ -1,10 +1,10 @@
 /** Masters that the cluster names and nobody declares. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../engine/model/change-hosts.ts";
 import type { Judgement, PreflightCheck } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type UndeclaredHost, sightingsInWords } from "./undeclared/hosts.ts";

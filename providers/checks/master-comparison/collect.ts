@@ -1,47 +1,15 @@
 /** Collects the profiles by which masters are compared. */
-import { readArchivedContents } from "../../backup/collect-compared-files.ts";
-import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../../cluster/host/facts.ts";
 import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "../../cluster/master/configured-files.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
-import {
-  type MasterProfile,
-  type ProfileFacts,
-  type ProfileQuery,
-  parseProfile,
-  profileProbe,
-} from "../../cluster/master/profile.ts";
+import type { MasterProfile } from "../../cluster/master/profile.ts";
 import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
-import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import { returningMasters, stayingAs } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
+import { ownMasterConfig } from "../../engine/model/returns.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { awaitValues, filterKeys } from "../../formats/collections.ts";
-import { withoutQuotedOutput } from "../../formats/text/quote.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
-import { type RemoteHost, askOrUnknown } from "../../remote/host/host.ts";
-import { ownMasterConfig } from "../../resources/master-return/plan-host.ts";
-
-/** Never throws. */
-export async function probeProfile(
-  { settings }: ProbeContext,
-  host: RemoteHost,
-  query: ProfileQuery,
-): Promise<ProfileFacts | Unknown> {
-  const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
-  const facts = await askOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
-  // the last lines of an answer that broke off may hold hashes
-  if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
-  if (query.restored === undefined) return facts;
-  return readArchivedContents(query, query.restored, settings).then(
-    ({ certificates, hashes }) => ({
-      ...facts,
-      certificates: { ...facts.certificates, ...certificates },
-      hashes: { ...facts.hashes, ...hashes },
-    }),
-    (error: unknown) => ({ unknown: messageOf(error) }),
-  );
-}
+import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../../formats/facts.ts";
 
 /** The static pods' images, and the pod and node images of the same release. */
 const comparedImages = (manifests: readonly string[]): string[] => [

@@ -1,25 +1,25 @@
 /** May these nodes leave? What holds for masters too is judged in `drain.ts` and `room.ts`. */
 import { isRouterPod } from "../../actions/drain/capacity.ts";
 import { isEvictable } from "../../actions/drain/dry-run.ts";
-import { identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
-import { ifKnown, ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
+import { etcdPod } from "../../cluster/paths.ts";
 import {
   type Judgement,
   type PreflightCheck,
   joinJudgements,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
+import { nodesCalledLike, ownNodeName } from "../../engine/model/foreign-machines.ts";
 import { hostsOfStayingMembers, nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
+import { identityAtBalancer, serversBesideNodes } from "../../engine/model/pools.ts";
 import { type Change, type World, isAcceptedGone, isBeyondDraining } from "../../engine/model/world.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import { serversBesideNodes } from "../../resources/load-balancer-pool/plan.ts";
 import { dispensablePools, judgeDispensablePools } from "../load-balancers.ts";
-import { nodesCalledLike, ownNodeName } from "./known-nodes.ts";
 
 /** Each must answer, and be able to end its pods; a member of etcd there is told. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
@@ -73,7 +73,7 @@ function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<Jud
 
 function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Partial<Judgement> {
   const isMember = name in hostsOfStayingMembers(change);
-  if (isMember && facts.pods.includes("etcd.yaml")) {
+  if (isMember && facts.pods.includes(etcdPod.manifest)) {
     const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
     return { refusals: [new Refusal("node-runs-etcd", text, { about: name })] };
   }

@@ -4,7 +4,7 @@
  * - a line that is renamed, or moves to another list, retires nothing
  * - a retirement is for one Node: another of the same name, or at the same address, ends it
  */
-import { type HostAddresses, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { uncordonCommand } from "../../cluster/commands.ts";
 import type { Situation } from "../../engine/ledger/decision.ts";
 import {
   type NodeBinding,
@@ -16,15 +16,17 @@ import {
 } from "../../engine/ledger/ledger.ts";
 import { keepsBalancer } from "../../engine/model/change-hosts.ts";
 import { declaredEntries } from "../../engine/model/declared-hosts.ts";
+import { ownNodeName } from "../../engine/model/foreign-machines.ts";
 import { differingMachine, nodeNameOf } from "../../engine/model/identity.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
-import { escapeControls, firstOfList, sh } from "../../formats/text/quote.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import { type NodeIndex, declaredNodesNow, nodeIdentity, nodeIndexOf, ownNodeName } from "./known-nodes.ts";
+import { type NodeIndex, declaredNodesNow, nodeIdentity, nodeIndexOf } from "./known-nodes.ts";
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;
@@ -193,7 +195,7 @@ function leftOfRetirement(name: string, was: NodeBinding, isDeclared: boolean, i
   if ((node.created ?? 0) !== was.created) return [];
   const undo = [
     ...(node.ready ? [] : ["start its node service, and flanneld if it had one"]),
-    ...(node.unschedulable ? [`\`${sh`oc adm uncordon ${ownNodeName(node)}`}\``] : []),
+    ...(node.unschedulable ? [`\`${uncordonCommand(ownNodeName(node))}\``] : []),
     "if it ran a router, put back its server lines and the replicas",
   ];
   return [`${name} stays, half retired: ${undo.join("; ")} (docs/nodes.md)`];

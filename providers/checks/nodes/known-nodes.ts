@@ -1,13 +1,14 @@
 /** Who the declared nodes are: remembered at every `up`, since a deleted line tells nothing any more. */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
-import { type IdentityFacts, ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import type { NodeBinding } from "../../engine/ledger/ledger.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
+import { ownNodeName } from "../../engine/model/foreign-machines.ts";
 import { ownLogInOf } from "../../engine/model/logins.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { canonicalAddress, hasHostName } from "../../formats/addresses.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { isAddress } from "../../formats/settings.ts";
 
 /** The cluster's Nodes by their own names, and by every name and address that they have. */
@@ -15,8 +16,6 @@ export interface NodeIndex {
   readonly byName: ReadonlyMap<string, ClusterNode>;
   readonly at: (address: string) => readonly ClusterNode[];
 }
-
-export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
 
 const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
   [...new Set([address, ...addresses])].filter((word) => word !== "");
@@ -61,7 +60,3 @@ export function declaredNodesNow(world: World, change: Change, before: NodeBindi
     return node === undefined ? { ...bound, ...line } : { ...line, ...nodeIdentity(node, index) };
   });
 }
-
-/** The Nodes that have a name by which this host calls itself. */
-export const nodesCalledLike = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
-  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));

@@ -1,9 +1,10 @@
 /** Clocks of masters and hosts of etcd that are wrong. */
-import { type ClockDifference, isReachable } from "../../cluster/host/facts.ts";
+import type { ClockDifference } from "../../cluster/host/facts.ts";
 import { allWithRole } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { nobodyLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /**

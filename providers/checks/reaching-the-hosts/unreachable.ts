@@ -1,5 +1,4 @@
 /** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
-import { type HostAddresses, ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
@@ -13,15 +12,16 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { balancerWarning } from "../../engine/model/declared-hosts.ts";
+import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeftInCluster } from "../../engine/model/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../../engine/model/world.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { brokenHosts, orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
-import { clusterTraceOf } from "../host-identities.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [

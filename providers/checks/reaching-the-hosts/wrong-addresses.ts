@@ -1,6 +1,6 @@
 /** Addresses that lead to the wrong host. They are reported alone: the remedies of other refusals would do harm. */
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
-import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
+import { hasHostName } from "../../cluster/host/facts.ts";
 import {
   allWithRole,
   leavingHosts,
@@ -12,7 +12,8 @@ import {
 import { possibleNodes } from "../../engine/model/host-names.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { canonicalAddress, hasHostName } from "../../formats/addresses.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

@@ -1,10 +1,9 @@
 /** Reads what `roomProbe` and `workloadProbe` print. */
-import { controllerKey } from "../../actions/drain/dry-run.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
-import type { Unknown } from "../host/facts.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { controllerKinds } from "./capacity-probe.ts";
 import type { Labels, Requirement } from "./disruption-budgets.ts";
-import type { PodFacts } from "./facts.ts";
+import { type PodFacts, controllerKey } from "./facts.ts";
 import { fieldWords, readRows } from "./rows.ts";
 import {
   type NodeTerms,

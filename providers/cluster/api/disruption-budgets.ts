@@ -1,6 +1,6 @@
 /** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
+import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, lastLines, quote } from "../../formats/text/quote.ts";
-import type { Unknown } from "../host/facts.ts";
 import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { podsOfNodesShell } from "./probe.ts";

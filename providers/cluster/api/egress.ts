@@ -1,5 +1,5 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
-import type { Unknown } from "../host/facts.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { scriptInParts } from "../host/framed-output.ts";
 import { type HostEgress, egressAddressForm } from "./host-egress.ts";
 import { clusterShell } from "./oc-environment.ts";

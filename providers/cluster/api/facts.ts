@@ -133,3 +133,7 @@ function leaseRows(parts: ReadonlyMap<string, AnswerPart>): string[] {
 
 /** The controllers' leases from an answer that has them; empty when that could not be told. */
 export const renewalsIn = (parts: ReadonlyMap<string, AnswerPart>): Renewals => renewalsFrom(leaseRows(parts));
+
+/** The same for all pods of one controller. */
+export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
+  `${pod.namespace}/${pod.owner}/${pod.controller}`;

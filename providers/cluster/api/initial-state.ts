@@ -1,5 +1,5 @@
 /** The cluster as it was before this process changed anything: a World has it as it is now. */
-import type { Unreachable } from "../host/facts.ts";
+import type { Unreachable } from "../../formats/facts.ts";
 import type { ClusterFacts, PodFacts } from "./facts.ts";
 
 export interface ClusterBefore {

@@ -1,6 +1,7 @@
 /** Lists of API objects, printed by a go-template. Each object is one line, in the form of a URL's query. */
+import type { Unknown } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { partInBrief, type Unknown } from "../host/facts.ts";
+import { partInBrief } from "../host/facts.ts";
 import { answerPartsInOrder, partUtf8 } from "../host/framed-output.ts";
 
 const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;

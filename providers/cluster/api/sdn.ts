@@ -1,5 +1,5 @@
 /** OpenShift SDN: whether a cluster uses it, and the state of its `sdn` pods. */
-import type { Unknown } from "../host/facts.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { scriptInParts } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "./rows.ts";

@@ -1,7 +1,7 @@
 /** Queries the cluster's volumes, and finds out which addresses their servers have. */
 import { isIpLiteral } from "../../formats/addresses.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import type { Unknown } from "../host/facts.ts";
 import { scriptInParts } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "./rows.ts";

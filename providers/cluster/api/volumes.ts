@@ -1,6 +1,6 @@
 /** PersistentVolumes and the volumes of pods: where their data is stored. */
 import { z } from "zod";
-import { addressOfInput } from "../../engine/model/inputs.ts";
+import { addressOfInput } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Labels, type Requirement, meetsRequirement } from "./disruption-budgets.ts";
 import { fieldWords, rowTemplate } from "./rows.ts";

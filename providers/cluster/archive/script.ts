@@ -6,7 +6,7 @@
 import type { BackupEnding, BackupPlace } from "../../formats/backup-names.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { nodeServiceUnits, volumeFolderName } from "../paths.ts";
+import { masterPaths, nodeServiceUnits, volumeFolderName } from "../paths.ts";
 import { beginShell, resumeShell, tarAttributesShell } from "./shell.ts";
 
 /** What goes into an archive, with the vendor's layout: `etc/origin/…`. */
@@ -39,7 +39,7 @@ export const masterContent: ArchiveContent = {
   paths: [
     "/etc/origin",
     "/etc/sysconfig",
-    "/etc/etcd",
+    masterPaths.etcdFolder,
     "/etc/cni",
     "/etc/dnsmasq.conf",
     "/etc/dnsmasq.d",
@@ -59,7 +59,7 @@ export const masterContent: ArchiveContent = {
 };
 
 export const etcdConfigContent: ArchiveContent = {
-  paths: ["/etc/etcd"],
+  paths: [masterPaths.etcdFolder],
   noted: ["/etc/etcd/ca", "/etc/etcd/generated_certs"],
   packages: false,
 };

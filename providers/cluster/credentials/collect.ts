@@ -1,6 +1,6 @@
 /** Queries a host for its credentials. Reads only. */
+import type { Unreachable } from "../../formats/facts.ts";
 import { type RemoteHost, askHost } from "../../remote/host/host.ts";
-import type { Unreachable } from "../host/facts.ts";
 import {
   type CredentialFacts,
   type HashedFile,

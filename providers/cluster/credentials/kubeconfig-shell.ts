@@ -14,7 +14,7 @@ const entriesProgram = String.raw`function flush() { if (server != "") print ser
 END { flush() }`;
 
 /** The first of these that exists begins with the cluster's CA. None of them is ever destroyed. */
-const authorityFiles = ["/etc/origin/master/ca.crt", "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
+const authorityFiles = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
 
 const ownKubeconfigs = [
   masterPaths.adminKubeconfig,

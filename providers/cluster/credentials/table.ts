@@ -1,5 +1,5 @@
 /** The credentials that stay on a retired master. A test compares this table with docs/rotate.md. */
-import { signerFolders } from "../paths.ts";
+import { masterPaths, signerFolders } from "../paths.ts";
 
 /** What makes a credential worthless; the headings of docs/rotate.md. */
 export type Rotation =
@@ -37,7 +37,7 @@ export interface Credential {
 /** `destroy`: it can be shredded. `review`: a person decides. `wipe`: it goes when the host's disks are wiped. */
 export type CredentialHandling = "destroy" | "review" | "wipe";
 
-const clusterFolders = ["/etc/origin", "/etc/etcd"];
+const clusterFolders = ["/etc/origin", masterPaths.etcdFolder];
 const workFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 
 /** Kubernetes 1.11 cannot revoke client certificates: the API accepts whatever its CA signed, until it expires. */
@@ -48,7 +48,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     files: [
       "/etc/origin/master/admin.kubeconfig",
       "/etc/origin/master/admin.key",
-      "/etc/origin/master/openshift-master.kubeconfig",
+      masterPaths.controllersKubeconfig,
       "/etc/origin/master/openshift-master.key",
     ],
     folders: ["/etc/origin/generated-configs"],
@@ -192,7 +192,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   {
     what: "etcd's data as it was, every Secret in it",
     rotation: "All of it",
-    folders: ["/var/lib/etcd"],
+    folders: [masterPaths.etcdHome],
     lastUndo: true,
   },
   {

@@ -16,7 +16,7 @@ export interface EtcdctlTarget {
 /** etcdctl's options for the member's own certificates; v2 and v3 name the same three files differently. */
 export const certificateOptions = (api: 2 | 3): string[] => {
   const [cert, key, ca] = api === 3 ? ["--cert", "--key", "--cacert"] : ["--cert-file", "--key-file", "--ca-file"];
-  return [cert, "/etc/etcd/peer.crt", key, "/etc/etcd/peer.key", ca, "/etc/etcd/ca.crt"];
+  return [cert, "/etc/etcd/peer.crt", key, "/etc/etcd/peer.key", ca, masterPaths.etcdCa];
 };
 
 /** oc writes a cache below HOME; with HOME in /proc it writes nothing. */

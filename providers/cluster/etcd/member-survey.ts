@@ -9,9 +9,9 @@ import {
   parseHashes,
   reasonIn,
 } from "../../formats/etcd/etcdctl-output.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import type { Unknown } from "../host/facts.ts";
 import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
 import { largestLag } from "./quorum.ts";
 import { etcdShell, memberCertificates } from "./shell.ts";

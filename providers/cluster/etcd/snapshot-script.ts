@@ -2,10 +2,11 @@
 import type { BackupPlace } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { beginShell, countsShell, hashShell, packShell } from "../archive/shell.ts";
+import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
 /** The pod's only writable folder that the host sees too. It counts against etcd's disk. */
-const dataDirectory = "/var/lib/etcd";
+const dataDirectory = masterPaths.etcdHome;
 
 export interface SnapshotSource {
   readonly via: EtcdctlVia;
@@ -62,4 +63,15 @@ pack -C ${scratch} member`,
     hashShell,
     countsShell,
   ].join("\n");
+}
+
+/** How to restore without this program: as one new member, to which the others are added. */
+export function snapshotRestoreCommands(sha256: string): string[] {
+  return [
+    `sha256sum <file>   # must be ${sha256}; stop etcd on every member first (move its static pod's manifest away)`,
+    "mv /var/lib/etcd /var/lib/etcd.old   # on the one host that begins anew; keep it",
+    "ETCDCTL_API=3 etcdctl snapshot restore <file> --data-dir /var/lib/etcd --name <member> --initial-cluster <member>=https://<ip>:2380 --initial-advertise-peer-urls https://<ip>:2380",
+    "set ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf to that one member, then bring its static pod back",
+    "add the others one by one with etcdctl member add, each with an empty /var/lib/etcd",
+  ];
 }

@@ -1,12 +1,12 @@
 /** Reads what `balancerProbe` prints. */
 import { isIpLiteral } from "../../formats/addresses.ts";
+import type { FileFacts } from "../../formats/facts.ts";
 import { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { type ServerStats, statsOf } from "../../formats/haproxy/stats.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { parseUnitProperties } from "../../formats/unit-properties.ts";
 import {
-  type FileFacts,
   type IdentityFacts,
   type Readiness,
   fileFromPart,

@@ -2,14 +2,9 @@
  * Asks a load balancer all at once: which files haproxy's command line names, whether haproxy accepts them, its
  * statistics, whether it listens, and whether the API answers through it. Reads only.
  */
-import { type KnownHosts, allWithRole, leavingNodes } from "../../engine/model/change-hosts.ts";
-import { isIpLiteral } from "../../formats/addresses.ts";
-import { addressesOf } from "../../formats/roles.ts";
-import type { HaproxySettings } from "../../formats/settings.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 import { scriptInParts } from "../host/framed-output.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
-import { apiThroughBalancer } from "./server-state.ts";
 import { sharedAddressShell, standbyShell } from "./standby.ts";
 
 /** `ask SOCKET COMMAND`: whatever the host has that can talk to a unix socket. */
@@ -116,33 +111,6 @@ aliases() { { configs | tr -d '\\r' | awk '$1 == "server" || $1 == "server-templ
   done; wait; }; }
 `;
 
-/** What the probe has to know of a load balancer. */
-export interface BalancerProbe {
-  readonly config: string;
-  readonly service: string;
-  /** `host:port` on which the API is to answer through it. */
-  readonly api: string;
-  /** The load balancer's own address. */
-  readonly address: string;
-  /** Names of masters and leaving nodes that only DNS can tell the addresses of. */
-  readonly names: readonly string[];
-}
-
-/** From the configuration. */
-export const balancerProbeOptions = (
-  entry: HaproxySettings,
-  change: KnownHosts,
-  api = apiThroughBalancer(entry),
-): BalancerProbe => ({
-  config: entry.config,
-  service: entry.service,
-  api,
-  address: entry.address,
-  names: Object.values({ ...allWithRole(change, "master"), ...addressesOf(leavingNodes(change)) }).filter(
-    (address) => !isIpLiteral(address),
-  ),
-});
-
 export function balancerProbe(options: BalancerProbe): string {
   const unit = `${options.service}.service`;
   return scriptInParts(`${identityProbe}${askSocketShell}${probeShell}
@@ -171,3 +139,15 @@ part through through`);
 
 /** `192.168.55.5:8443` → `8443`. */
 export const portOfApi = (api: string): string => /:(\d+)$/.exec(api)?.[1] ?? "8443";
+
+/** What the probe has to know of a load balancer. */
+export interface BalancerProbe {
+  readonly config: string;
+  readonly service: string;
+  /** `host:port` on which the API is to answer through it. */
+  readonly api: string;
+  /** The load balancer's own address. */
+  readonly address: string;
+  /** Names of masters and leaving nodes that only DNS can tell the addresses of. */
+  readonly names: readonly string[];
+}

@@ -1,15 +1,19 @@
 /** Taking a host's servers out of service and back: which server lines are the host's, and what haproxy is told. */
-import { type KnownHosts, leavingMasters } from "../../engine/model/change-hosts.ts";
-import { hostApiPort, identityOf, usualApiPort } from "../../engine/model/identity.ts";
-import { type HostIdentity, bracketed, canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
-import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import {
+  type HostIdentity,
+  bracketed,
+  canonicalAddress,
+  hostApiPort,
+  isIpLiteral,
+  usualApiPort,
+} from "../../formats/addresses.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
+import { type HaproxyConfig, apiLines, isApiLine } from "../../formats/haproxy/config.ts";
 import { type FileEntry, disableHostServers, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
-import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
 import { type ServerStats, isServing } from "../../formats/haproxy/stats.ts";
-import type { HaproxySettings, Settings } from "../../formats/settings.ts";
+import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { refusedAt } from "../../formats/text/refusal.ts";
-import type { FileReplacement } from "../host/facts.ts";
 import type { BalancerFacts } from "./facts.ts";
 
 /** One server line of a load balancer. */
@@ -43,27 +47,11 @@ export const checkCommand = (facts: BalancerFacts, replaced: Readonly<Record<str
   return sh`${[facts.program, "-c", ...facts.options, ...files]}`;
 };
 
-/** A host as this load balancer knows it: a name counts when all that it resolves to there is the host's own. */
-export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
-  const { addresses, ...known } = identityOf(name, change);
-  const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
-  const names = Object.entries(facts.aliases).flatMap(([alias, resolved]) =>
-    resolved.length > 0 && resolved.every((address) => ofHost.has(canonicalAddress(address))) ? [alias] : [],
-  );
-  return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };
-}
-
-export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<string> =>
-  new Set([address, ...(facts.aliases[address.toLowerCase()] ?? [])].map(canonicalAddress));
-
 export const editsBetween = (facts: BalancerFacts, { files }: HaproxyConfig): FileReplacement[] =>
   facts.config.files.flatMap((before, n) => {
     const after = files[n]?.text ?? before.text;
     return after === before.text ? [] : [{ before, after }];
   });
-
-/** `backend atomic-openshift-api` → `atomic-openshift-api`, as the statistics name it. */
-export const backendOf = (section: string): string => section.split(/\s+/)[1] ?? section;
 
 /** Is this row of the statistics about that server line? */
 export const isRowOf = (row: ServerStats, line: PoolServer): boolean =>
@@ -79,18 +67,6 @@ export const peersOf = (lines: readonly { readonly port: number | undefined }[],
 /** Its row says that it is in service. */
 export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): boolean =>
   rows.some((row) => isRowOf(row, line) && isServing(row));
-
-/** The host's server lines for its API: when that restarts, its other services stay in the pool. */
-export const apiLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
-  hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
-
-/** A line without a port takes the client's. */
-export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity): boolean =>
-  port === undefined ? clientPorts.length === 0 || clientPorts.includes(hostApiPort(node)) : port === hostApiPort(node);
-
-/** The host's API lines that are in service, or that we disabled; an administrator's `disabled` is left alone. */
-export const switchableLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
-  apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
 /** haproxy has it in maintenance or draining, whatever the files say. */
 export const isMaintained = (rows: readonly ServerStats[], line: PoolServer): boolean =>
@@ -111,6 +87,24 @@ export const serviceEdits = (
   return refusedAt(host, () => editsBetween(facts, disableHostServers(facts.config, node, disabled, isMeant).config));
 };
 
+/** Seconds to wait for open sessions. By default the wait ends once none has ended for a while: watches never do. */
+export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: number; readonly still: number } =>
+  drain === undefined ? { seconds: 60, still: 5 } : { seconds: drain, still: drain };
+
+/** `host:port` where the API answers through a haproxy: as configured, as it was found, or at the usual port. */
+export const apiThroughBalancer = ({ api, address }: HaproxySettings, facts?: Pick<BalancerFacts, "api">): string =>
+  api ?? facts?.api ?? `${bracketed(address)}:${usualApiPort}`;
+
+export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<string> =>
+  new Set([address, ...(facts.aliases[address.toLowerCase()] ?? [])].map(canonicalAddress));
+
+/** `backend atomic-openshift-api` → `atomic-openshift-api`, as the statistics name it. */
+export const backendOf = (section: string): string => section.split(/\s+/)[1] ?? section;
+
+/** The host's API lines that are in service, or that we disabled; an administrator's `disabled` is left alone. */
+export const switchableLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
+  apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
+
 /** The sections that only this host serves once the leaving ones are out: its restart silences them. */
 export function servedAlone(config: HaproxyConfig, node: HostIdentity, leaving: readonly HostIdentity[]): string[] {
   const lines = switchableLines(config, node);
@@ -124,23 +118,3 @@ export function servedAlone(config: HaproxyConfig, node: HostIdentity, leaving: 
   );
   return [...new Set(lines.map(({ section }) => section))].filter((section) => !served.has(section));
 }
-
-/** The sections acknowledged by `lone-server`: the host stays in them during its restart. */
-export const acknowledgedSections = (
-  facts: BalancerFacts,
-  node: HostIdentity,
-  change: KnownHosts & { readonly settings: Settings },
-): string[] =>
-  servedAlone(
-    facts.config,
-    node,
-    leavingMasters(change).map((name) => identityAtBalancer(facts, name, change)),
-  ).filter((section) => change.settings.acknowledge.includes(loneServerRisk(backendOf(section))));
-
-/** Seconds to wait for open sessions. By default the wait ends once none has ended for a while: watches never do. */
-export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: number; readonly still: number } =>
-  drain === undefined ? { seconds: 60, still: 5 } : { seconds: drain, still: drain };
-
-/** `host:port` where the API answers through a haproxy: as configured, as it was found, or at the usual port. */
-export const apiThroughBalancer = ({ api, address }: HaproxySettings, facts?: Pick<BalancerFacts, "api">): string =>
-  api ?? facts?.api ?? `${bracketed(address)}:${usualApiPort}`;

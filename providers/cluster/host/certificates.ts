@@ -1,4 +1,5 @@
 /** Queries the certificates on a host and in the cluster, and the requests that wait for approval. */
+import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
@@ -9,7 +10,7 @@ import {
   summarizeCertificates,
 } from "../master/certificate-summary.ts";
 import { signerFolders } from "../paths.ts";
-import { type Unknown, partInBrief } from "./facts.ts";
+import { partInBrief } from "./facts.ts";
 import { answerPartsInOrder, partUtf8, scriptInParts } from "./framed-output.ts";
 
 export interface StoredCertificate extends CertificateSummary {

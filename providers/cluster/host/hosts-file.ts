@@ -1,8 +1,9 @@
 /** The facts about /etc/hosts on the declared hosts, and the script that reads them. */
+import type { FileFacts, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { FileMention } from "../leftovers/host-files.ts";
-import { type FileFacts, type Unreachable, fileFromPart, partWord } from "./facts.ts";
+import { fileFromPart, partWord } from "./facts.ts";
 import { answerParts, scriptInParts } from "./framed-output.ts";
 
 export interface HostsFileFacts {

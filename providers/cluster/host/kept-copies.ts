@@ -1,8 +1,9 @@
 /** Extra facts for adopting a cluster that names an undeclared master. */
+import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { MasterFacts } from "../master/facts.ts";
-import { type FileFacts, type Unreachable, fileFromBytes } from "./facts.ts";
-import { answerParts, partUtf8, scriptInParts } from "./framed-output.ts";
+import { partText } from "./facts.ts";
+import { answerParts, answerPartsInOrder, partUtf8, scriptInParts } from "./framed-output.ts";
 
 /** A load balancer's file as an earlier run of ours found it. */
 export interface KeptFile extends FileFacts {
@@ -44,4 +45,25 @@ export function keptFacts(stdout: string): KeptFile[] {
     const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(parts.get(`at:${n ?? ""}`))) ?? [];
     return part.state === 0 && path !== undefined ? [{ ...fileFromBytes(path, part.bytes), at: Number(at) }] : [];
   });
+}
+
+/** Different copies of one file that are read, and hosts that are asked at the same time. */
+export const [mostCopies, askedAtOnce] = [8, 20];
+
+/** A copy has the time at which its text was written. @param words an extended regular expression */
+export const keptTextsProbe = (paths: readonly string[], words: string): string =>
+  scriptInParts(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
+  for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
+  while read -r _ one && [ $count -lt ${mostCopies} ]; do
+    grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${words} >/dev/null || continue
+    sum=$(sha256sum <"$one"); case $sums in *"$sum"*) continue ;; esac
+    sums=$sums$sum count=$((count + 1)); file "$2" "$one"
+  done; }
+n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
+
+export function keptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
+  const parts = answerPartsInOrder(stdout).filter(([, { state }]) => state === 0);
+  const textsOf = (at: number): string[] =>
+    parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
+  return Object.fromEntries(paths.map((path, at) => [path, textsOf(at)]));
 }

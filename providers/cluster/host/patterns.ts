@@ -1,6 +1,6 @@
 /** Patterns that find a host in a text, understood alike by `grep -iE` and JavaScript. */
 import { canonicalAddress } from "../../formats/addresses.ts";
-import type { HostAddresses } from "./facts.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 
 /** What is looked for of one host. */
 export interface HostPatterns {

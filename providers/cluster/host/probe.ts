@@ -1,6 +1,5 @@
 /** What is asked of any host. */
-import { usualApiPort } from "../../engine/model/identity.ts";
-import { isIpLiteral } from "../../formats/addresses.ts";
+import { isIpLiteral, usualApiPort } from "../../formats/addresses.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 

@@ -1,8 +1,10 @@
 /** Compares what `ansible-inventory` lists before and after an edit. Values are compared, but never shown. */
 import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { atScriptEnd } from "../../formats/text/signals.ts";
 import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import type { InventoryFacts } from "./facts.ts";
 
 /** What it said of an edit: that it agrees, what else would change, or why it was not asked. */
 export type AnsibleAnswer = (
@@ -145,3 +147,11 @@ function unexpectedDifference(
 /** How many times the groups list them. */
 const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
   sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);
+
+export interface AnsibleCheck {
+  readonly inventory: InventoryFacts;
+  readonly edits: readonly FileReplacement[];
+  readonly expected: ExpectedHosts;
+  /** Earlier answers of this run; the new one is added. */
+  readonly known: Map<string, string>;
+}

@@ -1,12 +1,34 @@
 /** Reads an inventory on its machine, with the variables beside it. */
+import { homedir } from "node:os";
+import { type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Variables, nothingBeside } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { encodeLike, originalBytes } from "../../remote/host/files.ts";
 import { type ScriptRunner, askHost } from "../../remote/host/host.ts";
 import { administratorsEnvironment, thisMachine } from "../../remote/machine/local-host.ts";
-import { type Unreachable, isReachable } from "../host/facts.ts";
 import { largestFile } from "../host/framed-output.ts";
-import { ansibleTimeout } from "./ansible-check.ts";
-import { type InventoryFacts, inventoryFacts, inventoryProbe } from "./facts.ts";
+import {
+  type AnsibleAnswer,
+  type AnsibleCheck,
+  type FileBeforeAndAfter,
+  ansibleCheckInput,
+  ansibleCheckScript,
+  ansibleTimeout,
+  readAnsibleAnswer,
+} from "./ansible-check.ts";
+import {
+  type InventoryFacts,
+  type InventoryFileFacts,
+  editableFiles,
+  inventoryFacts,
+  inventoryFiles,
+  inventoryProbe,
+  keptCopiesProbe,
+  withGitFacts,
+  withKeptCopies,
+} from "./facts.ts";
+import { gitProbe, readGitFacts } from "./git.ts";
 import { ansibleVariablesScript, environmentAsInput, readAnsibleVariables } from "./variables/ansible.ts";
 
 /**
@@ -38,4 +60,43 @@ function askForVariables(machine: ScriptRunner, path: string): Promise<Map<strin
   const script = ansibleVariablesScript(path, isHere ? process.cwd() : ".");
   const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20, stdin };
   return askHost(machine, script, options, readAnsibleVariables);
+}
+
+/** If git does not answer, the inventory counts as outside any work tree. Never throws. */
+export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
+  const paths = editableFiles(facts).map(({ path, real = path }) => real);
+  const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
+  const answer = await askHost(thisMachine, gitProbe(paths, home), options, (stdout) =>
+    readGitFacts(stdout, paths.length),
+  );
+  return "unreachable" in answer ? facts : withGitFacts(facts, answer);
+}
+
+/** Without an answer there are no copies. Never throws. */
+export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
+  const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * largestFile };
+  const read = await askHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));
+  return "unreachable" in read ? facts : read;
+}
+
+const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>
+  edits.find(({ before }) => before.path === path)?.after ?? text;
+
+export async function compareInAnsible(
+  machine: ScriptRunner,
+  { inventory, edits, expected, known }: AnsibleCheck,
+): Promise<AnsibleAnswer> {
+  const strays = (inventory.strays ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
+  const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {
+    const before = originalBytes(file);
+    return { path: file.path, before, after: encodeLike(before, textAfterEdits(edits, file)) };
+  });
+  const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
+  const question = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
+  const options = { what: "asking ansible-inventory", deadline: 2 * ansibleTimeout + 20, stdin, limit: 256 * 2 ** 20 };
+  const stdout = known.get(question) ?? (await machine.ask(script, options)).stdout;
+  const answer = readAnsibleAnswer(stdout, expected);
+  // a time-out, or a program that was missing, may be over
+  if ("agrees" in answer) known.set(question, stdout);
+  return answer;
 }

@@ -1,8 +1,8 @@
 /** How an inventory, a file or a folder of files, is looked at on its machine, and what the answer says. */
+import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
 import { firstContentLine, inventoryForm } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import { type FileFacts, type Unreachable, fileFromBytes } from "../host/facts.ts";
 import {
   type AnswerPart,
   answerParts,

@@ -2,10 +2,11 @@
  * Searches one host's files for the leaving hosts. Only line numbers come back, since the lines hold secrets. The
  * search is bounded in paths, file size, findings and time.
  */
+import type { Unreachable } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import type { Unreachable } from "../host/facts.ts";
 import { answerParts, largestFile, scriptInParts } from "../host/framed-output.ts";
 import { type HostPatterns, commentPattern } from "../host/patterns.ts";
+import type { NodeFacts } from "../master/facts.ts";
 import { masterPaths } from "../paths.ts";
 import type { ClusterLeftovers } from "./cluster.ts";
 import { type KubeconfigFacts, kubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
@@ -158,4 +159,13 @@ export function hostLeftovers(stdout: string, leaving: readonly string[]): HostL
     ...(api.length > 0 && { api }),
     ...(kubeconfigs.length > 0 && { kubeconfigs }),
   };
+}
+
+export interface SearchedHost {
+  readonly name: string;
+  readonly words: HostPatterns;
+}
+
+export interface SearchedNode extends NodeFacts {
+  readonly search: { readonly retiring: readonly SearchedHost[]; readonly found: HostLeftovers };
 }

@@ -1,5 +1,6 @@
 /** The files that may name a master, each with advice for a mention that no resource removes. */
 import { globExpression, sh } from "../../formats/text/quote.ts";
+import { masterPaths } from "../paths.ts";
 
 /** Where the API is reached without the hosts that leave. */
 export interface ApiUrl {
@@ -59,7 +60,7 @@ const knownPlaces: readonly KnownPlace[] = [
       ),
   },
   {
-    globs: ["/etc/origin/master/openshift-master.kubeconfig"],
+    globs: [masterPaths.controllersKubeconfig],
     advice: (facts) =>
       kubeconfigAdvice(facts, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`),
   },
@@ -97,7 +98,7 @@ const knownPlaces: readonly KnownPlace[] = [
     advice: () => "change that line by hand; the service of that name reads it when it next starts",
   },
   {
-    globs: ["/etc/etcd/etcd.conf"],
+    globs: [masterPaths.etcdConf],
     advice: () =>
       "EtcdMembership changes ETCD_INITIAL_CLUSTER only: change that line by hand; etcd reads it when it next starts, and need not be restarted for it",
   },

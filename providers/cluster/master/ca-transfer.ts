@@ -3,10 +3,13 @@
  * signs a throw-away certificate with it, and only then installs it. On failure nothing is changed, and the last line
  * on stderr says why. Keys stay in 0700 folders and out of every argument.
  */
+import type { Role } from "../../formats/roles.ts";
 import { flushShell } from "../../formats/text/flush.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 import { atScriptEnd } from "../../formats/text/signals.ts";
+import type { AuthorityName } from "../archive/archived-ca.ts";
 import { tarAttributesShell } from "../archive/shell.ts";
+import { masterPaths } from "../paths.ts";
 import { digestShell } from "./ca-shell.ts";
 
 /** Packs those of the names that exist. Hard links become files: openshift-ansible links ca.crt elsewhere. */
@@ -166,3 +169,37 @@ const proveOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/
 serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
 prove`;
+
+export const handOverCommands = (authority: AuthorityName, source: string): string[] =>
+  authority === "etcd"
+    ? [
+        `${source} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
+        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on a copy of index and serial",
+        "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca",
+      ]
+    : [
+        `${source} | tar -x ca.serial.txt   # into a private folder in /etc/origin/master`,
+        "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …",
+        "mv … /etc/origin/master/ca.serial.txt",
+      ];
+
+export const authorityDetails: Readonly<
+  Record<AuthorityName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
+> = {
+  openshift: {
+    what: "OpenShift's CA (ca.serial.txt)",
+    role: "master",
+    serial: /\/ca\.serial\.txt$/,
+    group: "masters",
+    trust: masterPaths.masterCa,
+    copied: "ca.serial.txt",
+  },
+  etcd: {
+    what: "etcd's CA (/etc/etcd/ca)",
+    role: "etcd",
+    serial: /\/etcd\/ca\/serial$/,
+    group: "etcd",
+    trust: masterPaths.etcdCa,
+    copied: "/etc/etcd/ca and /etc/etcd/generated_certs",
+  },
+};

@@ -2,8 +2,8 @@
 
 import { X509Certificate } from "node:crypto";
 import { withRecentResults } from "../../formats/collections.ts";
+import type { FileFacts } from "../../formats/facts.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import type { FileFacts } from "../host/facts.ts";
 
 export interface CertificateFacts {
   readonly path: string;

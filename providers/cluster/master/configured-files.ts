@@ -1,6 +1,7 @@
 /** The files that a master-config.yaml refers to, by the item that they belong to. */
 import { mapValues } from "../../formats/collections.ts";
 import { parseMasterSettings } from "../../formats/master-config-diff.ts";
+import { masterPaths } from "../paths.ts";
 import type { FileItemName } from "./compared-items.ts";
 
 /** Absolute paths. */
@@ -33,7 +34,7 @@ const providerKeys = (keys: string): string[] =>
   keys.split(" ").map((key) => `oauthConfig.identityProviders.provider.${key}`);
 
 /** The API resolves relative paths against the folder of its configuration. */
-const configFolder = "/etc/origin/master";
+const configFolder = masterPaths.masterFolder;
 
 const apiArguments = "kubernetesMasterConfig.apiServerArguments";
 

@@ -1,5 +1,5 @@
 /** Reads the output of `masterProbe` and `nodeProbe`. Only its form is checked here; Preflight judges the rest. */
-import { usualApiPort } from "../../engine/model/identity.ts";
+import { usualApiPort } from "../../formats/addresses.ts";
 import { filterKeys, sumOf } from "../../formats/collections.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
 import {
@@ -11,12 +11,12 @@ import {
   parseHealth,
   parseMembers,
 } from "../../formats/etcd/etcdctl-output.ts";
+import type { FileFacts } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { messageOf, unlessRefused } from "../../formats/text/refusal.ts";
 import type { EtcdctlVia } from "../etcd/command.ts";
 import {
-  type FileFacts,
   type IdentityFacts,
   type Readiness,
   type ServiceFacts,
@@ -32,6 +32,7 @@ import {
 import { type AnswerPart, answerParts } from "../host/framed-output.ts";
 import {
   controllersPod,
+  etcdPod,
   etcdUnit,
   masterPaths,
   nodeServiceUnits,
@@ -137,7 +138,9 @@ export const hasEtcdService = ({ etcdService }: MasterFacts): boolean =>
 
 /** Its etcd runs, or is started again and again. */
 export const runsEtcd = (facts: MasterFacts): boolean =>
-  hasEtcdService(facts) || facts.pods.includes("etcd.yaml") || facts.listeners.some(({ port }) => port === 2379);
+  hasEtcdService(facts) ||
+  facts.pods.includes(etcdPod.manifest) ||
+  facts.listeners.some(({ port }) => port === etcdPod.port);
 
 /** Controllers listen whether they lead or not. A host without `ss` lists no ports, so its manifest has to do. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
@@ -152,7 +155,7 @@ export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest
 
 /** The manifest of etcd's static pod is there, in its place or disabled. */
 export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
-  [...pods, ...disabledPods].includes("etcd.yaml");
+  [...pods, ...disabledPods].includes(etcdPod.manifest);
 
 /** A static pod's shell sources etcd.conf; for a service, systemd reads it. */
 export const etcdConfReader = (facts: MasterFacts): ConfReader =>
@@ -211,8 +214,8 @@ export function masterFacts(stdout: string): MasterFacts {
     authority: partLines(parts.get("authority")).flatMap(readAuthority),
     signers: signerFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
     trust: {
-      openshift: readTrust(parts.get("trust"), "/etc/origin/master/ca.crt"),
-      etcd: readTrust(parts.get("trust"), "/etc/etcd/ca.crt"),
+      openshift: readTrust(parts.get("trust"), masterPaths.masterCa),
+      etcd: readTrust(parts.get("trust"), masterPaths.etcdCa),
     },
     openssl: partWord(parts.get("openssl")).startsWith("/"),
     certificates: certificateFacts(partText(parts.get("certificates"))),

@@ -1,9 +1,10 @@
 /** The images that a master's node needs, as a remaining master has them, and the commands that pull them. */
+import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
 import { sdnNamespace } from "../api/sdn.ts";
-import { type Unknown, partLines } from "../host/facts.ts";
+import { partLines } from "../host/facts.ts";
 import { answerParts, scriptInParts } from "../host/framed-output.ts";
 import { nodeServiceUnits } from "../paths.ts";
 import { repositoryOfImage } from "./pod-mounts.ts";

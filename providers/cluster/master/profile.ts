@@ -1,7 +1,8 @@
 /** What is read on a master to compare it with its peers. The hashes are kept in memory, and never shown or stored. */
+import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { type Unknown, partText, partWord } from "../host/facts.ts";
+import { partText, partWord } from "../host/facts.ts";
 import { answerParts, scriptInParts } from "../host/framed-output.ts";
 import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
 import type { ConfiguredFiles, ItemFiles } from "./configured-files.ts";

@@ -1,5 +1,5 @@
 /** What is read for masters that come back, besides the facts of every look. */
-import type { FileFacts, Unknown } from "../host/facts.ts";
+import type { FileFacts, Unknown } from "../../formats/facts.ts";
 import type { MasterFacts } from "./facts.ts";
 import type { MachineLacks } from "./prerequisites.ts";
 

@@ -1,6 +1,6 @@
 /** Derives the change that planners work with from the open operations of a ledger. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
 import { declaredHosts } from "../../formats/settings.ts";
 import {
@@ -16,7 +16,7 @@ import {
 } from "../model/change-hosts.ts";
 import { ownLogInOf } from "../model/logins.ts";
 import { withNamesOfNodes } from "../model/nodes.ts";
-import type { Change } from "../model/world.ts";
+import type { Change, ChangeBasis } from "../model/world.ts";
 import {
   type HostRecord,
   type Ledger,
@@ -95,7 +95,7 @@ function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
 /** @param masters in place of those of the configuration */
 export function changeOf(
   ledger: Ledger,
-  { settings, removals }: Pick<Change, "settings" | "removals">,
+  { settings, removals, planners }: ChangeBasis,
   masters: HostAddresses = addressesOf(settings.masters),
 ): Change {
   const declared = declaredHosts(settings, masters);
@@ -124,7 +124,7 @@ export function changeOf(
     });
   });
   const finishes = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
-  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals };
+  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals, planners };
   return withNamesOfNodes(change, hostNamesOf(change));
 }
 

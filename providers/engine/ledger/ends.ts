@@ -2,8 +2,8 @@
  * The ends of operations. Preflight runs first and cannot read the last resource's state, so the last step of a run
  * writes them into a file on every master. The file can only close an operation, and a missing one refuses nothing.
  */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { stayingMasters } from "../model/change-hosts.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";

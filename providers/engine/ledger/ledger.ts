@@ -2,8 +2,8 @@
 import { z } from "zod";
 import { hostEgressSchema } from "../../cluster/api/host-egress.ts";
 import { nodeMarksSchema } from "../../cluster/api/node-labels.ts";
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { logInFields } from "../../formats/settings.ts";
 
 /** Formats 1 and 2 had no ledger: see `migrate.ts`. */

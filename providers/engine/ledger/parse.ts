@@ -35,7 +35,7 @@ export function parseLedger(properties: Readonly<Record<string, unknown>>, lines
 }
 
 /** The masters and etcd hosts whose latest operation in a resource's state is a removal. @throws Refusal */
-export function removedHostsIn(properties: Readonly<Record<string, unknown>>): Record<string, Removal> {
-  const ledger = parseLedger(properties, { masters: {}, etcdHosts: {} });
+export function removedHostsIn(properties: object): Record<string, Removal> {
+  const ledger = parseLedger({ ...properties }, { masters: {}, etcdHosts: {} });
   return { ...removalsOn(ledger, "etcd"), ...removalsOn(ledger, "master") };
 }

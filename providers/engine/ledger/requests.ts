@@ -1,7 +1,7 @@
 /** What the configuration asks for, compared with the ledger. No host is queried: `decide` checks these against the facts. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { type Ledger, isUnfinished, linesIn, removalsOn } from "./ledger.ts";

@@ -2,14 +2,12 @@
 import { messageOf } from "../../formats/text/refusal.ts";
 import { unknownOutcomes } from "../../remote/host/errors.ts";
 import { requireEngine } from "../../remote/machine/engine.ts";
-import { stepActions } from "../../resources/chain.ts";
 import { isStillDue } from "../model/read-back.ts";
-import type { Step, Steps } from "../model/step.ts";
+import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-steps.ts";
-import type { StepContext } from "./session.ts";
-import type { StepAction } from "./step-context.ts";
+import { type Chain, type StepContext, actionOf } from "./session.ts";
 
 /** Seconds between two looks. */
 const interval = 2;
@@ -21,17 +19,15 @@ export interface FreshPlan {
   readonly due: readonly Step[];
 }
 
-const actionOf = (step: Step): StepAction<keyof Steps> => stepActions[step.do] as StepAction<keyof Steps>;
-
 /** Why the hosts do not show that the step was done; undefined: they do. */
-export const reasonUndone = (step: Step, { world, change, due }: FreshPlan): string | undefined =>
-  isStillDue(step, due) ? "the hosts show it undone" : actionOf(step).unproved?.(step, world, change);
+export const reasonUndone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
+  isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).unproved?.(step, world, change);
 
 /** Seconds to wait for a step's effect: a command that was cut off here may go on running on the host. */
-function patienceFor(step: Step, lost: unknown): number {
+function patienceFor(step: Step, lost: unknown, chain: Chain): number {
   // if a load balancer's answer was lost, no command is under way on the master itself
   const isOwn = unknownOutcomes(lost).some(({ host }) => host === step.host);
-  return (isOwn ? actionOf(step).patience : undefined) ?? 10;
+  return (isOwn ? actionOf(step, chain).patience : undefined) ?? 10;
 }
 
 /**
@@ -48,13 +44,13 @@ async function readStepsBack(
   { session, say }: StepContext,
 ): Promise<readonly Step[]> {
   const { clock } = session.driver;
-  const end = clock.now() + Math.max(...open.map((step) => patienceFor(step, lost))) * 1000;
+  const end = clock.now() + Math.max(...open.map((step) => patienceFor(step, lost, session.chain))) * 1000;
   say(
     `the answer was lost (${messageOf(lost)}); reading back what the hosts show of: ${open.map(stepLabel).join("; ")}`,
   );
   for (;;) {
     await requireEngine();
-    const { wrong, due } = await lookForUndone(open, look);
+    const { wrong, due } = await lookForUndone(open, look, session.chain);
     if (wrong.length === 0) {
       say("the answer was lost; the hosts show it done");
       return due;
@@ -100,11 +96,12 @@ export async function carryOutOrReadBack(
 async function lookForUndone(
   open: readonly Step[],
   look: () => Promise<FreshPlan>,
+  chain: Chain,
 ): Promise<{ wrong: string[]; due: readonly Step[] }> {
   try {
     const fresh = await look();
     const wrong = open.flatMap((step) => {
-      const why = reasonUndone(step, fresh);
+      const why = reasonUndone(step, fresh, chain);
       return why === undefined ? [] : [`${stepLabel(step)}: ${why}`];
     });
     return { wrong, due: fresh.due };

@@ -5,24 +5,23 @@ import { Harm } from "../../remote/host/errors.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
 import type { StepPlace } from "../../remote/record/run-record.ts";
-import { stepActions } from "../../resources/chain.ts";
-import { mastersOutOfPools } from "../../resources/master-config/plan.ts";
-import { endBlockedDrains } from "../../resources/node-drain/apply-nodes.ts";
+import { mastersOutOfPools } from "../model/pools.ts";
 import { type ScheduleStage, scheduleOf } from "../model/schedule.ts";
-import type { Step, Steps } from "../model/step.ts";
+import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
 import { standingNow } from "../pages/cluster-status.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
-import type { Session, StepContext } from "./session.ts";
-import { type StepAction, permitChange } from "./step-context.ts";
+import type { StepRecord } from "./resource-definition.ts";
+import { type Session, type StepContext, actionOf } from "./session.ts";
+import { permitChange } from "./step-context.ts";
 
 /** Updated while the plan runs, so that whoever catches a failure knows how far it came. */
 export interface StepProgress {
   /** Step → `Date.now()` at its start. A step that is begun and not done may have had any part of its effect. */
   readonly begun: Map<Step, number>;
   readonly done: Set<Step>;
-  readonly records: { step: Step; record: object }[];
+  readonly records: StepRecord[];
   /** Hosts that were left behind, with the reason. */
   readonly left: Map<string, string>;
 }
@@ -66,7 +65,8 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
           blocked.set(wave.node, messageOf(error));
         }
       });
-    if (stage === lastWave && blocked.size > 0) throw new Error(await endBlockedDrains(context, plan.steps, blocked));
+    if (stage === lastWave && blocked.size > 0)
+      throw new Error(await context.session.chain.endBlockedDrains(context, plan.steps, blocked));
   }
 }
 
@@ -172,7 +172,7 @@ function countingHosts(
  * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
  */
 export function applyStep(context: StepContext, step: Step, place?: StepPlace): Promise<object | undefined> {
-  const action = stepActions[step.do] as StepAction<keyof Steps>;
+  const action = actionOf(step, context.session.chain);
   return context.session.step(
     async () => {
       await permitChange(context);

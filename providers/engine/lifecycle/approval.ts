@@ -3,9 +3,11 @@ import { readFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { approvedVariable } from "../../remote/record/origin.ts";
-import { inventoryHost } from "../../resources/ansible-inventory/plan.ts";
+import { inventoryHost } from "../model/inventory.ts";
 import type { Change, World } from "../model/world.ts";
 import { type PlanDocument, planSchema } from "../pages/document.ts";
+import { allBefore } from "./declared-resources.ts";
+import type { Session } from "./session.ts";
 
 /** Names the file that a preview writes its plan to, as a document. */
 export const planVariable = "OPENSHIFT_MASTERS_PLAN";
@@ -61,4 +63,20 @@ function filesIn(facts: unknown): ReadFile[] {
       ? [{ path: facts.path, sha256: facts.sha256 }]
       : [];
   return [...files, ...Object.values(facts).flatMap(filesIn)];
+}
+
+/** Set on a lab, a run may do a part of the chain. */
+const partsVariable = "OPENSHIFT_MASTERS_PARTS";
+
+/** @throws Refusal when `--target` or `--exclude` skipped earlier resources, and with them checks or backups */
+export function requireWholeRun(session: Session, label: string): void {
+  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
+  const missing = allBefore(session.chain, session.settings, label).filter(
+    (earlier) => !session.learnt.checked.includes(earlier),
+  );
+  if (missing.length > 0)
+    throw new Refusal(
+      "run-partial",
+      `refused, nothing was touched: this run leaves out ${missing.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
+    );
 }

@@ -1,32 +1,47 @@
 /** The resources of a stack and their inputs, as the configuration declares them. */
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import { resourceChain } from "../../resources/chain.ts";
 import { balancerTurns } from "../model/balancer-order.ts";
-import { resourceLabel } from "../model/inputs.ts";
-import type { Inputs, ResourceKind } from "./resource-definition.ts";
-import type { Session } from "./session.ts";
+import { type Inputs, resourceLabel } from "../model/inputs.ts";
 
-export interface DeclaredResource {
-  readonly kind: ResourceKind;
+/** The part of a resource's definition that says how it appears in a stack. */
+export interface DeclaredKind<I = object> {
+  /** The last word of the resource's type, e.g. `LoadBalancerPool`. */
+  readonly type: string;
+  /** The resource's name in a stack. Without a name, there is one resource for each load balancer. */
+  readonly name?: string;
+  /** The type of the preceding resource, if the two run at the same time. The next resource waits for both. */
+  readonly beside?: string;
+  /** The input that maps host names to addresses, written as `https://a:2380`, `a:8443` or `a`. */
+  readonly list: string;
+  /** Inputs in addition to the list of masters, or in its place. */
+  inputs?(settings: Settings, name: string): I;
+}
+
+export interface KindsOfStack<Kind extends DeclaredKind = DeclaredKind> {
+  /** The resources that a stack with these settings has, in their order. */
+  kinds(settings: Settings): readonly Kind[];
+}
+
+export interface DeclaredResource<Kind> {
+  readonly kind: Kind;
   readonly name: string;
   readonly inputs: Inputs;
 }
 
-const enabledKinds = (settings: Settings): ResourceKind[] =>
-  (resourceChain as readonly ResourceKind[]).filter((kind) => kind.isEnabled?.(settings) ?? true);
-
 /** Every resource gets the list of masters, so that deleting a master updates all of them. */
-export const declaredInputs = (kind: ResourceKind, settings: Settings, name: string): Inputs => ({
+export const declaredInputs = (kind: DeclaredKind, settings: Settings, name: string): Inputs => ({
   [kind.list]: addressesOf(settings.masters),
   ...kind.inputs?.(settings, name),
 });
 
 /** In the chain's order; load balancers of the kind `command` are not included. */
-export function declaredResources(settings: Settings): DeclaredResource[] {
+export function declaredResources<Kind extends DeclaredKind>(
+  chain: KindsOfStack<Kind>,
+  settings: Settings,
+): DeclaredResource<Kind>[] {
   const haproxies = Object.keys(haproxiesIn(settings));
-  return enabledKinds(settings).flatMap((kind) =>
+  return chain.kinds(settings).flatMap((kind) =>
     (kind.name === undefined ? haproxies : [kind.name]).map((name) => ({
       kind,
       name,
@@ -36,11 +51,11 @@ export function declaredResources(settings: Settings): DeclaredResource[] {
 }
 
 /** Each resource's label, in the chain's order → those that it waits for itself; with all load balancers. */
-export function waitingOrder(settings: Settings): Map<string, readonly string[]> {
+export function waitingOrder(chain: KindsOfStack, settings: Settings): Map<string, readonly string[]> {
   const order = new Map<string, readonly string[]>();
   // what the last resource waited for, and what the next one has to
   let [start, ends]: [readonly string[], readonly string[]] = [[], []];
-  for (const kind of enabledKinds(settings)) {
+  for (const kind of chain.kinds(settings)) {
     const turns =
       kind.name === undefined
         ? balancerTurns(Object.keys(settings.loadBalancers), settings).map((turn) =>
@@ -55,24 +70,10 @@ export function waitingOrder(settings: Settings): Map<string, readonly string[]>
 }
 
 /** The labels of all that have to end before this resource begins, in the chain's order. */
-function allBefore(settings: Settings, label: string): string[] {
-  const order = waitingOrder(settings);
+export function allBefore(chain: KindsOfStack, settings: Settings, label: string): string[] {
+  const order = waitingOrder(chain, settings);
   const earlier = new Set(order.get(label));
   for (const known of earlier) for (const other of order.get(known) ?? []) earlier.add(other);
-  const labels = declaredResources(settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
+  const labels = declaredResources(chain, settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
   return labels.filter((other) => earlier.has(other));
-}
-
-/** Set on a lab, a run may do a part of the chain. */
-const partsVariable = "OPENSHIFT_MASTERS_PARTS";
-
-/** @throws Refusal when `--target` or `--exclude` skipped earlier resources, and with them checks or backups */
-export function requireWholeRun(session: Session, label: string): void {
-  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
-  const missing = allBefore(session.settings, label).filter((earlier) => !session.learnt.checked.includes(earlier));
-  if (missing.length > 0)
-    throw new Refusal(
-      "run-partial",
-      `refused, nothing was touched: this run leaves out ${missing.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
-    );
 }

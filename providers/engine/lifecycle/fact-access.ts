@@ -1,11 +1,11 @@
 /** The part of the session that a look needs. */
-import { type HostAddresses, type Unreachable, isReachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { stayingAs } from "../model/change-hosts.ts";
-import type { Change, World } from "../model/world.ts";
+import type { Change, CollectFacts, ExtraFacts, World } from "../model/world.ts";
 import type { Clock, ProbeContext, Probes } from "./probes.ts";
 
 export interface LookAccess extends ProbeContext {
@@ -13,13 +13,21 @@ export interface LookAccess extends ProbeContext {
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 
+/** Each collector adds its part of the world, and never throws. */
+export type FactCollectors = Readonly<
+  Record<
+    ExtraFacts,
+    (session: LookAccess, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
+  >
+>;
+
 /** The remaining masters that answer. */
 export const answeringMasters = (world: World, change: Change): [name: string, address: string][] =>
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
 
-/** The cluster is queried through this master. */
-export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
-  const [through] = answeringMasters(world, change);
+/** The master through which the cluster is queried; undefined if the cluster's API did not answer. */
+export function masterToQuery(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
+  const [through] = isReachable(world.cluster) ? answeringMasters(world, change) : [];
   return through && session.host(...through);
 }
 

@@ -1,25 +1,15 @@
 /** Looks at all hosts for a run, and caches the facts until they are old or a step outdates them. */
 import { resolve } from "node:path";
-import { lookAtRoom } from "../../actions/drain/collect-capacity.ts";
-import { lookAtBudgets } from "../../actions/drain/collect-pdbs.ts";
-import { surveyMembers } from "../../actions/etcd/collect.ts";
-import { collectDueCleanup, collectRestorableFiles } from "../../actions/hosts-file/collect.ts";
-import { collectSdn } from "../../checks/collect-sdn.ts";
-import { collectEgress, collectStorage } from "../../checks/dependents/collect.ts";
-import { lookForLeftovers } from "../../checks/leftovers/collect.ts";
-import { leavingPatterns } from "../../checks/leftovers/findings.ts";
-import { lookAtUndeclared } from "../../checks/list-of-masters/undeclared/collect.ts";
-import { collectReturnProfiles } from "../../checks/master-comparison/collect.ts";
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
-import { askAtApiPort } from "../../cluster/haproxy/api-ports.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { balancerProbeOptions } from "../../cluster/haproxy/probe.ts";
-import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../../cluster/host/facts.ts";
+import { clockDifference } from "../../cluster/host/facts.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { defaultInventory } from "../../cluster/inventory/collect-default.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
+import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
@@ -27,15 +17,10 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
-import { askAnsible } from "../../resources/ansible-inventory/collect-ansible-check.ts";
-import { askWorkTree } from "../../resources/ansible-inventory/collect-git.ts";
-import { missingMasters } from "../../resources/ansible-inventory/plan-return.ts";
-import { lookAtHolderArchives } from "../../resources/certificate-authority/collect.ts";
-import { lookForReturn } from "../../resources/master-return/collect.ts";
+import { askAtApiPort } from "../model/api-ports.ts";
 import { withLeaving } from "../model/change-edits.ts";
 import {
   allWithRole,
-  hasOperation,
   hostNamesOf,
   leavingAs,
   leavingHosts,
@@ -49,39 +34,14 @@ import {
 } from "../model/change-hosts.ts";
 import { withDeclaredNames, withSeenNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
+import { missingMasters } from "../model/inventory.ts";
 import { withLeavingNodes } from "../model/nodes.ts";
 import { isAtRest, isLeftInCluster, nobodyEverLeft, nobodyLeaves, usesFlannel } from "../model/planner.ts";
+import { balancerProbeOptions } from "../model/pools.ts";
+import { leavingPatterns } from "../model/search-patterns.ts";
 import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../model/world.ts";
-import type { LookAccess } from "./fact-access.ts";
-import type { Probes, SearchedHost } from "./probes.ts";
-
-/** Each adds its part of the world; never throws. */
-const extras: Readonly<
-  Record<
-    ExtraFacts,
-    (session: LookAccess, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
-  >
-> = {
-  leftovers: lookForLeftovers,
-  hostsCleanup: collectDueCleanup,
-  hostsRestore: collectRestorableFiles,
-  budgets: lookAtBudgets,
-  storage: collectStorage,
-  egress: collectEgress,
-  returnEgress: async (_session, _world, change, collect) => (hasOperation(change, "return") ? collect("egress") : {}),
-  sdn: collectSdn,
-  room: lookAtRoom,
-  survey: surveyMembers,
-  ansible: askAnsible,
-  git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
-  undeclared: lookAtUndeclared,
-  forReturn: lookForReturn,
-  profiles: collectReturnProfiles,
-  holderArchives: lookAtHolderArchives,
-  // they are part of every look in which they matter; whoever asks for them wants to know how they are now
-  nodes: () => Promise.resolve({}),
-  allNodes: () => Promise.resolve({}),
-};
+import type { FactCollectors, LookAccess } from "./fact-access.ts";
+import type { Probes } from "./probes.ts";
 
 /** Seconds for which facts are reused, unless a step outdates them. */
 const freshness = 60;
@@ -122,6 +82,7 @@ function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: strin
 
 export class CachedLooks {
   readonly #session: LookAccess;
+  readonly #collectors: FactCollectors;
   readonly #seen = new Map<string, { at: number; seen: Promise<object>; source: FactsSource }>();
   readonly #nodesSeen = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
   /** Hosts that are acknowledged as gone, and did not answer. */
@@ -133,8 +94,9 @@ export class CachedLooks {
   /** How often facts were forgotten. */
   #outdatings = 0;
 
-  constructor(session: LookAccess) {
+  constructor(session: LookAccess, collectors: FactCollectors) {
     this.#session = session;
+    this.#collectors = collectors;
   }
 
   get #probes(): Probes {
@@ -191,7 +153,7 @@ export class CachedLooks {
     const collect: CollectFacts = (extra) =>
       derived(
         extra,
-        () => extras[extra](this.#session, base, withLeavingNodes(known), collect),
+        () => this.#collectors[extra](this.#session, base, withLeavingNodes(known), collect),
         clusterExtras.includes(extra) ? ofCluster : ofSeveral,
       );
     const more = await Promise.all(asks.map(collect));

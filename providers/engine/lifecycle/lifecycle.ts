@@ -4,11 +4,10 @@
  * are any. `read` adds the drift to them, unless a plan follows that finds it with its own query.
  */
 import type * as pulumi from "@pulumi/pulumi";
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, manualLineOf, messageOf, refusalTexts, unlessRefused } from "../../formats/text/refusal.ts";
-import { changeBasis, removalPlansFor, resourceChain } from "../../resources/chain.ts";
 import { changeOf, withNamesOf, withNothingOpen } from "../ledger/change.ts";
 import { noDecision } from "../ledger/decision.ts";
 import {
@@ -24,7 +23,15 @@ import { type Judgement, joinJudgements } from "../model/check-result.ts";
 import { changeToPlan } from "../model/declared-hosts.ts";
 import { withoutForeignMachines } from "../model/foreign-machines.ts";
 import { withSeenNames } from "../model/host-names.ts";
-import { addressesOfInput, resourceLabel, textListIn, textMapIn, withoutHosts } from "../model/inputs.ts";
+import {
+  type Inputs,
+  type Outputs,
+  addressesOfInput,
+  resourceLabel,
+  textListIn,
+  textMapIn,
+  withoutHosts,
+} from "../model/inputs.ts";
 import { isAtRest } from "../model/planner.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
@@ -33,8 +40,8 @@ import { refusalPage } from "../pages/refusal-page.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../pages/steps.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { type PlannedSteps, type StepProgress, clusterAfterFailure, isSkipped } from "./apply-steps.ts";
-import { refusalsOfChangedFiles } from "./approval.ts";
-import { requireWholeRun, waitingOrder } from "./declared-resources.ts";
+import { refusalsOfChangedFiles, requireWholeRun } from "./approval.ts";
+import { waitingOrder } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
   type RetirementSteps,
@@ -50,7 +57,7 @@ import {
   stepsInHand,
 } from "./outcome.ts";
 import type { LocalProbes } from "./probes.ts";
-import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
+import type { ResourceKind } from "./resource-definition.ts";
 import { ledgerForResource, ledgerWithoutDecision, storedLedger, unseenOperations } from "./resource-ledger.ts";
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
@@ -92,7 +99,8 @@ export class Lifecycle {
   }
 
   get #isLast(): boolean {
-    return this.#kind.type === resourceChain.at(-1)?.type;
+    const { chain, settings } = this.#session();
+    return this.#kind.type === chain.kinds(settings).at(-1)?.type;
   }
 
   /** Plans and shows; what is refused is a failure of the check. Nothing is touched. */
@@ -135,7 +143,9 @@ export class Lifecycle {
       if (this.#isLast) {
         const before = this.#hostsBefore(olds, inputs);
         if (preview === true) {
-          const refusal = await this.#pages.showPlan(world, change, before, [...waitingOrder(session.settings).keys()]);
+          const refusal = await this.#pages.showPlan(world, change, before, [
+            ...waitingOrder(session.chain, session.settings).keys(),
+          ]);
           if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
         } else if (!this.differs(olds, inputs)) await this.#showEnd(this.#changeOf(ledger, news), olds, inputs);
       }
@@ -171,13 +181,14 @@ export class Lifecycle {
   async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
-      const decision = await kind.decide(session, olds, storedLedger(kind, olds), removalPlansFor(session.settings));
+      const decision = await kind.decide(session, olds, storedLedger(kind, olds));
       session.learn({ decision, known: fieldOf(decision.ledger, "identity") });
       return decision.ledger;
     }
     const { decision } = session.learnt;
     if (decision === undefined) return ledgerWithoutDecision(kind, olds, news);
-    return ledgerForResource({ kind, decision, settings: session.settings, isLast: this.#isLast }, olds);
+    const { removals } = session.chain.basis(session.settings);
+    return ledgerForResource({ kind, decision, removals, isLast: this.#isLast }, olds);
   }
 
   /** The ledger as an input, with what the hosts have shown. Preflight hands its own to the later resources. */
@@ -191,10 +202,10 @@ export class Lifecycle {
   }
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
-    const { settings, learnt } = this.#session();
+    const { chain, settings, learnt } = this.#session();
     // only Preflight stores the identities
     const identified = withField(ledger, "identity", { ...learnt.known, ...fieldOf(ledger, "identity") });
-    return changeOf(identified, changeBasis(settings), addressesOfInput(inputs[this.#kind.list]));
+    return changeOf(identified, chain.basis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
 
   #plan(world: World, change: Change, inputs: Inputs): Step[] {
@@ -418,7 +429,7 @@ export class Lifecycle {
   /** After an error the outputs keep their last values: a bug here is reported, and must not stop a retirement. */
   async #facts(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
-      return this.#kind.facts?.(world, change, inputs, before) ?? {};
+      return { ...this.#kind.facts?.(world, change, inputs, before) };
     } catch (error) {
       if (!(error instanceof Refusal)) await this.#tellFault(inputs, error);
       return {};
@@ -436,14 +447,18 @@ export class Lifecycle {
     try {
       const kind = this.#kind;
       const session = this.#session();
-      if (this.#pages.log.command.plansDrift) return await withKeptFilesChecked(kind, props, session.driver.probes);
+      const { superseded, lost } = await keptFilesOf(kind, props, session.driver.probes);
+      const withPending = (undone: readonly string[]): Outputs => ({
+        ...filterKeys(props, (key) => key !== "notes"),
+        ...superseded,
+        pending: [...new Set([...textListIn(props["pending"]), ...lost, ...undone])],
+      });
+      if (this.#pages.log.command.plansDrift) return withPending([]);
       // who left is remembered, and nothing is planned for it
       const wanted = this.#changeOf(withNothingOpen(storedLedger(kind, props)), props);
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
-      const { superseded, lost } = await keptFilesOf(kind, props, session.driver.probes);
-      const undone = [...lost, ...steps.map(stepLabel)];
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
         this.#pages.changed(this.#label(props), `drift: ${drift}`);
@@ -454,12 +469,10 @@ export class Lifecycle {
       const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props, props);
       const carried = kind.carry?.(world, change, props, props) ?? {};
       return {
-        ...filterKeys(props, (key) => key !== "notes"),
-        ...superseded,
+        ...withPending(steps.map(stepLabel)),
         ...facts,
         ...carried,
-        pending: [...new Set([...textListIn(props["pending"]), ...undone])],
-        ...(notes.length === 0 ? {} : { notes }),
+        ...(notes.length > 0 && { notes }),
         unreachable,
       };
     } catch (error) {
@@ -486,13 +499,6 @@ const unreachableIn = ({ hosts, balancers }: World): string[] =>
     "unreachable" in facts ? [`${name}: ${facts.unreachable}`] : [],
   );
 
-/** The part of a refresh that needs no host. */
-async function withKeptFilesChecked(kind: ResourceKind, props: Outputs, probes: LocalProbes): Promise<Outputs> {
-  const { superseded, lost } = await keptFilesOf(kind, props, probes);
-  const pending = [...new Set([...textListIn(props["pending"]), ...lost])];
-  return { ...filterKeys(props, (key) => key !== "notes"), ...superseded, pending };
-}
-
 function hasReplacedOperation(before: Ledger, now: Ledger): boolean {
   const ids = new Set(listOperations(now).map(({ operation }) => operation.id));
   return listOperations(before).some(({ operation }) => operation.state === "open" && !ids.has(operation.id));
@@ -506,7 +512,7 @@ async function keptFilesOf(
 ): Promise<{ superseded: Outputs; lost: string[] }> {
   const lost = (await kind.lost?.(outputs, probes)) ?? [];
   if (lost.length === 0 || kind.superseded === undefined) return { superseded: {}, lost };
-  const superseded = await kind.superseded(outputs, probes);
+  const superseded = { ...(await kind.superseded(outputs, probes)) };
   return { superseded, lost: (await kind.lost?.({ ...outputs, ...superseded }, probes)) ?? [] };
 }
 

@@ -4,12 +4,12 @@ import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts
 import { Refusal } from "../../formats/text/refusal.ts";
 import { olderKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
-import { textMapIn } from "../model/inputs.ts";
+import { type Inputs, type Outputs, textMapIn } from "../model/inputs.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
 import { editsOfStep, stepLabel } from "../pages/steps.ts";
-import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
+import type { ResourceKind, StepRecord } from "./resource-definition.ts";
 
 /** Up to so many hosts, commands are counted for each. */
 const mostNamed = 20;
@@ -76,7 +76,7 @@ interface StoppedRun {
   readonly news: Inputs;
   readonly olds: Outputs;
   readonly left: readonly Step[];
-  readonly records: readonly { step: Step; record: object }[];
+  readonly records: readonly StepRecord[];
   readonly record: object;
   /** The next check has to find that this resource has not had its turn yet. */
   readonly keepsInputs: boolean;

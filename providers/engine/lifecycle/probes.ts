@@ -1,6 +1,4 @@
 /** Every fact that a run collects, as one interface. The `Driver` of a session implements it. */
-import type { ArchiveState, StoredFile } from "../../backup/store/local-archive.ts";
-import type { MachineAnswer } from "../../checks/follow-up/facts.ts";
 import type { RoomFacts } from "../../cluster/api/capacity-facts.ts";
 import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
@@ -14,17 +12,17 @@ import type { MemberAddress, MemberSurvey } from "../../cluster/etcd/member-surv
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { BalancerProbe } from "../../cluster/haproxy/probe.ts";
 import type { CertificateList, PendingRequests } from "../../cluster/host/certificates.ts";
-import type { FileReplacement, Unknown, Unreachable } from "../../cluster/host/facts.ts";
+import type { MachineAnswer } from "../../cluster/host/collect.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
 import type { KeptFile } from "../../cluster/host/kept-copies.ts";
-import type { HostPatterns } from "../../cluster/host/patterns.ts";
-import type { AnsibleAnswer, ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
+import type { AnsibleAnswer, AnsibleCheck } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
-import type { HostLeftovers } from "../../cluster/leftovers/host-files.ts";
+import type { HostLeftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { ProfileFacts, ProfileQuery } from "../../cluster/master/profile.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../../cluster/master/return-facts.ts";
+import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
@@ -79,15 +77,6 @@ export interface HostProbes {
   hostCertificates(host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown>;
 }
 
-export interface SearchedHost {
-  readonly name: string;
-  readonly words: HostPatterns;
-}
-
-export interface SearchedNode extends NodeFacts {
-  readonly search: { readonly retiring: readonly SearchedHost[]; readonly found: HostLeftovers };
-}
-
 /** Facts about the cluster, queried through one host. */
 export interface ClusterProbes {
   /** @param nodes hosts whose pods are listed */
@@ -108,14 +97,6 @@ export interface ClusterProbes {
 
 /** The names of Nodes, where they differ from the declared ones. */
 export type NodeNames = KnownHosts;
-
-export interface AnsibleCheck {
-  readonly inventory: InventoryFacts;
-  readonly edits: readonly FileReplacement[];
-  readonly expected: ExpectedHosts;
-  /** Earlier answers of this run; the new one is added. */
-  readonly known: Map<string, string>;
-}
 
 export interface InventoryProbes {
   /**
@@ -160,3 +141,15 @@ export interface Clock {
   now(): number;
   sleep(seconds: number): Promise<void>;
 }
+
+/** A backup on this machine. Size and hash are of the plain bytes; `stored` has those of an encrypted file. */
+export interface StoredFile {
+  /** On this machine. */
+  archive: string;
+  /** Hexadecimal. */
+  sha256: string;
+  bytes: number;
+  stored?: { sha256: string; bytes: number };
+}
+
+export type ArchiveState = "there" | "gone" | "altered";

@@ -5,11 +5,11 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { settingsFrom } from "../../formats/settings.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import { resourceChain } from "../../resources/chain.ts";
+import type { Inputs, Outputs } from "../model/inputs.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { checkedKeys } from "./outcome.ts";
-import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
-import { type Driver, Session } from "./session.ts";
+import type { ResourceKind } from "./resource-definition.ts";
+import { type Chain, type Driver, Session } from "./session.ts";
 
 /** Pulumi's own. */
 const engineProperties = ["__provider", "__defaults"];
@@ -94,11 +94,16 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
 }
 
 /** One provider for each type. They share the one session of this process. */
-export function createProviders(driver: Driver): Readonly<Record<string, pulumi.dynamic.ResourceProvider>> {
+export function createProviders(
+  kinds: readonly ResourceKind[],
+  chain: Chain,
+  driver: Driver,
+): Readonly<Record<string, pulumi.dynamic.ResourceProvider>> {
   let session: Session | undefined;
   // Settings and keys come from the stack's configuration, here and only here: never through inputs.
   const configure = ({ config }: pulumi.dynamic.ConfigureRequest): Promise<void> => {
     session ??= new Session(
+      chain,
       settingsFrom((key) => config.get(`openshift-masters:${key}`)),
       driver,
     );
@@ -109,7 +114,7 @@ export function createProviders(driver: Driver): Readonly<Record<string, pulumi.
       throw new Refusal("settings", "the provider was not configured: is the stack's configuration complete?");
     return session;
   };
-  return Object.fromEntries(resourceChain.map((kind) => [kind.type, { configure, ...engineProvider(kind, current) }]));
+  return Object.fromEntries(kinds.map((kind) => [kind.type, { configure, ...engineProvider(kind, current) }]));
 }
 
 interface Checked {

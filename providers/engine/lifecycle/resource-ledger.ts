@@ -3,14 +3,13 @@
  * ones are those that it works on in this run.
  */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import type { Settings } from "../../formats/settings.ts";
-import { removalPlansFor } from "../../resources/chain.ts";
 import { withNothingOpen, withRetirements } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
 import { type Ledger, type ListedOperation, listOperations, updateOperations, withField } from "../ledger/ledger.ts";
 import { parseLedger } from "../ledger/parse.ts";
-import { addressesOfInput, withoutHosts } from "../model/inputs.ts";
-import type { Inputs, ResourceKind } from "./resource-definition.ts";
+import { type Inputs, addressesOfInput, withoutHosts } from "../model/inputs.ts";
+import type { RemovalPlan } from "../model/world.ts";
+import type { ResourceKind } from "./resource-definition.ts";
 
 type Kind = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
 
@@ -36,13 +35,13 @@ export function unseenOperations(kind: Kind, ledger: Ledger, olds: Inputs): List
 interface Turn {
   readonly kind: Kind;
   readonly decision: Decision;
-  readonly settings: Settings;
+  readonly removals: readonly RemovalPlan[];
   /** The resource is the last of the chain. */
   readonly isLast: boolean;
 }
 
 function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, turn: Turn): boolean {
-  const { kind, decision, settings, isLast } = turn;
+  const { kind, decision, removals, isLast } = turn;
   const { state, direction } = operation;
   if (state === "superseded") return false;
   // a run may be killed after it has recorded the end, and before the engine has stored the report
@@ -53,7 +52,7 @@ function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, 
   if (role === "node") return decision.presentNodes.includes(name) || (isUnseen && kind.retiresNodes === "until done");
   if (role === "etcd") return state === "open" || isUnseen;
   const footholds = decision.named[name];
-  const foothold = removalPlansFor(settings).find(({ type }) => type === kind.type)?.foothold;
+  const foothold = removals.find(({ type }) => type === kind.type)?.foothold;
   if (foothold !== undefined) return state === "open" && (footholds?.includes(foothold) ?? true);
   // a master that the cluster no longer knows is only removed from files: its backup and its report are not repeated
   return isUnseen || (state === "open" && (kind.always !== true || footholds === undefined));

@@ -1,9 +1,8 @@
 /** Collects what the resources of a run report, and shows it as pages: the plan, the drift, and the end. */
 import { writeFileSync } from "node:fs";
-import type { HostAddresses } from "../../cluster/host/facts.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
-import type { ClusterProof } from "../../resources/retirement-report/verification/plan.ts";
 import {
   leavingMembers,
   rejoiningMasters,
@@ -21,8 +20,8 @@ import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";
 import { standingNow } from "../pages/cluster-status.ts";
 import { planDocument } from "../pages/document.ts";
-import { endPage } from "../pages/end-page.ts";
-import type { HostReport } from "../pages/follow-up.ts";
+import { type ClusterProof, endPage } from "../pages/end-page.ts";
+import type { HostReport, RetirementRecord } from "../pages/follow-up.ts";
 import {
   type Plan,
   type PlannedPart,
@@ -35,7 +34,6 @@ import {
 } from "../pages/outline.ts";
 import { planHash } from "../pages/plan-hash.ts";
 import { planPage } from "../pages/plan-page.ts";
-import type { RetirementRecord } from "../pages/retirement-record.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";

@@ -1,15 +1,15 @@
 /** What all resources of a run share: the configuration, the connections, the facts, and the lock. */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
-import { type Encryption, readEncryption } from "../../backup/store/encrypt.ts";
 import { withFirstSeen } from "../../cluster/api/initial-state.ts";
-import type { HostAddresses, Unreachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
+import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import type { LogInSettings, Settings } from "../../formats/settings.ts";
 import { armFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
 import { currentMoment, elapsedSince } from "../../remote/machine/clock.ts";
+import { type Encryption, readEncryption } from "../../remote/machine/encryption.ts";
 import { engineAnswers, requireEngine } from "../../remote/machine/engine.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
@@ -29,8 +29,10 @@ import {
 } from "../model/change-hosts.ts";
 import { ownLogInOf } from "../model/logins.ts";
 import { type LearntFacts, nothingLearnt } from "../model/shared-facts.ts";
-import type { Step } from "../model/step.ts";
-import type { Change, ExtraFacts, World } from "../model/world.ts";
+import type { Step, Steps } from "../model/step.ts";
+import type { Change, ChangeBasis, ExtraFacts, World } from "../model/world.ts";
+import type { KindsOfStack } from "./declared-resources.ts";
+import type { FactCollectors } from "./fact-access.ts";
 import { CachedLooks, type ChangedFacts } from "./fact-cache.ts";
 import { Interruption } from "./interruption.ts";
 import type { Clock, Probes } from "./probes.ts";
@@ -56,6 +58,36 @@ export interface Driver {
   openRecord(archive: string, run: string, say: (text: string) => void): AuditRecord;
 }
 
+/** All that the engine knows about the resources. `resources/chain.ts` implements it. */
+export interface Chain extends KindsOfStack {
+  readonly actions: StepActions;
+  readonly collectors: FactCollectors;
+  basis(settings: Settings): ChangeBasis;
+  /** Cleans up after the last wave of drains, and returns the error message. @param blocked node → reason */
+  endBlockedDrains(context: StepContext, steps: readonly Step[], blocked: ReadonlyMap<string, string>): Promise<string>;
+}
+
+/** How a kind of step is done on the hosts. Each resource has those of its own steps. */
+export interface StepAction<Name extends keyof Steps> {
+  /**
+   * Does it, and proves it.
+   * @returns an object is remembered among the resource's outputs: the record of a backup, a report
+   * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
+   */
+  readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
+  /** Which cached facts the step outdates; by default all. */
+  readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
+  /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
+  readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
+  /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
+  readonly patience?: number;
+}
+
+export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
+
+export const actionOf = (step: Step, { actions }: Chain): StepAction<keyof Steps> =>
+  actions[step.do] as StepAction<keyof Steps>;
+
 export type HostConnections = Omit<Connections, "shownKey">;
 export type ClusterLock = Omit<Lock, "add">;
 export type AuditRecord = Pick<RunRecord, keyof RunRecord>;
@@ -75,6 +107,7 @@ export interface SessionOptions {
 }
 
 export class Session {
+  readonly chain: Chain;
   readonly settings: Settings;
   #driver: Driver;
   readonly connections: HostConnections;
@@ -96,7 +129,7 @@ export class Session {
   readonly set: string;
   readonly #made = currentMoment();
   #learnt = nothingLearnt;
-  readonly #looks = new CachedLooks(this);
+  readonly #looks: CachedLooks;
   #lock: Promise<ClusterLock> | undefined;
   readonly #once = new Map<string, Promise<unknown>>();
   readonly #only: RunSubject["only"];
@@ -105,7 +138,9 @@ export class Session {
   #steps = 0;
   readonly #engineWatch: NodeJS.Timeout;
 
-  constructor(settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
+  constructor(chain: Chain, settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
+    this.chain = chain;
+    this.#looks = new CachedLooks(this, chain.collectors);
     this.settings = settings;
     this.#driver = driver;
     this.#only = only;

@@ -3,10 +3,11 @@
  * for all masters, and each gets its part of the answer.
  */
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
+import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
 import { filterKeys } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { nodeNames } from "../model/identity.ts";
-import type { Probes, SearchedHost } from "./probes.ts";
+import type { Probes } from "./probes.ts";
 
 /** Another master may give a better answer. */
 function isIncomplete(answer: object): boolean {

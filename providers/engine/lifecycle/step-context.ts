@@ -1,9 +1,8 @@
 /** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
 import { type ClusterFacts, type PodFacts, clusterFacts } from "../../cluster/api/facts.ts";
-import { ocEnvironment } from "../../cluster/api/oc-environment.ts";
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
-import type { FileReplacement } from "../../cluster/host/facts.ts";
-import { sh } from "../../formats/text/quote.ts";
+import { unitCommand } from "../../cluster/commands.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
 import { encodeLike, originalBytes, replaceFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
@@ -11,9 +10,6 @@ import { requireEngine } from "../../remote/machine/engine.ts";
 import { addressInChange } from "../model/change-hosts.ts";
 import { withDeclaredNames } from "../model/host-names.ts";
 import { nodeNameOf } from "../model/identity.ts";
-import type { Step, Steps } from "../model/step.ts";
-import type { Change, World } from "../model/world.ts";
-import type { ChangedFacts } from "./fact-cache.ts";
 import type { StepContext } from "./session.ts";
 
 /** A host of the change by its name, wherever it is declared. */
@@ -62,27 +58,6 @@ export const shortPause = 0.25;
 /** A kept copy carries the run's name, so that no run overwrites that of another. */
 export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
-/** How a kind of step is done on the hosts. Each resource has those of its own steps. */
-export interface StepAction<Name extends keyof Steps> {
-  /**
-   * Does it, and proves it.
-   * @returns an object is remembered among the resource's outputs: the record of a backup, a report
-   * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
-   */
-  readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
-  /** Which cached facts the step outdates; by default all. */
-  readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
-  /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
-  readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
-  /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
-  readonly patience?: number;
-}
-
-export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
-
-/** A command of `oc`, as system:admin. */
-export const ocAsAdmin = (args: readonly string[]): string => `${ocEnvironment} ${sh`oc ${args}`}`;
-
 /** The cluster's Nodes, queried through `host`. This and the next two throw an Error if the query fails. */
 export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
   (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;
@@ -125,10 +100,9 @@ export async function applyEdit(
 /** Stopped and disabled, and read back: `systemctl` says success for units that start again at once. */
 export async function disableService(context: StepContext, name: string, unit: string): Promise<void> {
   const host = hostOfChange(context, name);
-  const service = `${unit}.service`;
-  await host.run(sh`systemctl disable --now ${service} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
+  await host.run(`${unitCommand("disable --now", unit)} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
   const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
-  const { stdout } = await host.ask(sh`systemctl is-active ${service}; systemctl is-enabled ${service}`, options);
+  const { stdout } = await host.ask(`${unitCommand("is-active", unit)}; ${unitCommand("is-enabled", unit)}`, options);
   if (/^(active|activating|enabled)$/m.test(stdout))
     throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
 }

@@ -1,8 +1,8 @@
 /** The hosts of a change, one record for each, and the questions that planners ask about them. */
 import type { HostEgress } from "../../cluster/api/host-egress.ts";
 import type { NodeMarks } from "../../cluster/api/node-labels.ts";
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, type Role, addressesOf, hasRole, withRole } from "../../formats/roles.ts";
 import type { LogInSettings } from "../../formats/settings.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";

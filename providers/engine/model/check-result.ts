@@ -1,5 +1,5 @@
 /** The result of one of Preflight's checks. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { Refusal, Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
 import type { MasterFault } from "./health/fault.ts";
 import type { Change, World } from "./world.ts";

@@ -1,12 +1,14 @@
 /** The machine at a leaving host's address is touched only if it is still that host. */
-import { clusterTraceOf, isTraceUnknown } from "../../checks/host-identities.ts";
-import { nodesCalledLike } from "../../checks/nodes/known-nodes.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
+import type { ClusterNode } from "../../cluster/api/facts.ts";
+import { type IdentityFacts, hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { apiPod } from "../../cluster/paths.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { leavesAs, leavingHosts, leavingNodes, retiredNodeBindings, retiringHosts } from "./change-hosts.ts";
 import { differingMachine } from "./identity.ts";
-import { hasMember, stayingEtcd } from "./members.ts";
+import { hasMember, membersFitting, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, RememberedHosts, World } from "./world.ts";
 
@@ -52,7 +54,7 @@ const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean
 
 /** As a retirement leaves it. */
 const isSwitchedOff = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
-  !pods.includes("apiserver.yaml") && listeners.length === 0 && nodeService?.active !== true;
+  !pods.includes(apiPod.manifest) && listeners.length === 0 && nodeService?.active !== true;
 
 /** What cannot be told counts as yes: then nothing is done anyway. */
 function isKnownToCluster(name: string, world: World, change: Change): boolean {
@@ -78,3 +80,34 @@ function whyOtherNodeMachine(
     ? `${at}: it calls itself ${escapeControls(identity.hostname)}`
     : undefined;
 }
+
+/** What the cluster has of a host that may leave. */
+export interface ClusterTrace {
+  /** Ids of the members of etcd that fit it. */
+  readonly members: readonly string[];
+  readonly node: ClusterNode | undefined;
+  /** Its API is among the addresses of the kubernetes service. */
+  readonly serves: boolean;
+}
+
+export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
+  const { cluster } = world;
+  const list = stayingEtcd(world, change)?.etcd.members ?? [];
+  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
+  return {
+    members: membersFitting(name, change, list).map(({ id }) => id),
+    node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
+    serves:
+      isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),
+  };
+}
+
+/** The cluster or etcd could not be asked; other checks refuse that, or wait. */
+export const isTraceUnknown = (world: World, change: Change): boolean =>
+  !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
+
+export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
+
+/** The Nodes that have a name by which this host calls itself. */
+export const nodesCalledLike = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
+  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));

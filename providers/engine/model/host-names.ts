@@ -1,9 +1,10 @@
 /** Who is who: a master has one name in the configuration, and others in the cluster, in etcd and for itself. */
 import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
-import { type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
-import { addressMatcher, canonicalAddress } from "../../formats/addresses.ts";
+import { etcdPod } from "../../cluster/paths.ts";
+import { addressMatcher, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { withDown, withStaying } from "./change-edits.ts";
@@ -21,7 +22,7 @@ import {
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
-import { differingMachine, hostsOfMembers, identityOf, usualApiPort } from "./identity.ts";
+import { differingMachine, hostsOfMembers, identityOf } from "./identity.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
@@ -92,8 +93,8 @@ function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
 export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean =>
   !isReachable(facts) ||
   facts.files.etcdConf !== undefined ||
-  facts.pods.includes("etcd.yaml") ||
-  facts.listeners.some(({ port }) => port === 2379);
+  facts.pods.includes(etcdPod.manifest) ||
+  facts.listeners.some(({ port }) => port === etcdPod.port);
 
 /** Names that every host has, such as localhost, identify none. */
 export const isDistinctive = (name: string): boolean =>

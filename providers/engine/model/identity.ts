@@ -1,12 +1,8 @@
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { type KnownHosts, addressInChange, allWithRole, leavingAs, returningHosts, stayingAs } from "./change-hosts.ts";
-
-/** The port of a master's API where nobody has chosen another. */
-export const usualApiPort = 8443;
-export const hostApiPort = ({ apiPort = usualApiPort }: Pick<HostIdentity, "apiPort">): number => apiPort;
 
 /** A host with all its names. */
 export function identityOf(name: string, change: KnownHosts): HostIdentity {

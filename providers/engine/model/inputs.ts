@@ -1,10 +1,7 @@
-/** Reads the plain properties of a resource. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
+/** The inputs and outputs of resources. */
+import { addressOfInput } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-
-/** `https://192.168.55.8:2380`, `192.168.55.8:8443`, `192.168.55.8` → `192.168.55.8`. */
-export const addressOfInput = (value: string): string =>
-  /^(?:https?:\/\/)?(?:\[([^\]]+)\]|([^:[\]]+|[0-9a-f:]+))(?::\d+)?$/i.exec(value)?.slice(1).find(Boolean) ?? value;
+import type { HostAddresses } from "../../formats/facts.ts";
 
 export const textMapIn = (value: unknown): Record<string, string> =>
   typeof value === "object" && value !== null ? (value as Record<string, string>) : {};
@@ -18,3 +15,21 @@ export const resourceLabel = (
   { type }: { readonly type: string },
   { loadBalancer }: Readonly<Record<string, unknown>>,
 ): string => (typeof loadBalancer === "string" ? `${type} ${loadBalancer}` : type);
+
+/** A resource's properties, as they arrive from Pulumi. Each resource has types for its own. */
+export type Inputs = Record<string, unknown>;
+export type Outputs = Record<string, unknown>;
+
+/** Backend → server → `address:port`. */
+export type PoolsOutput = Record<string, Record<string, string>>;
+
+/** The stack's outputs that a return changes. */
+export interface OutputsAfterReturn {
+  /** The host that holds each CA. */
+  certificateAuthorities: { openshift: string; etcd: string };
+  etcd: { members: Record<string, { id: string; peerURL: string }>; leader: string; faultTolerance: number };
+  /** `address:port` of the `kubernetes` Service's endpoints. */
+  endpoints: { https: string[]; dns: string[] };
+  /** By load balancer. */
+  pools: Record<string, PoolsOutput>;
+}

@@ -1,10 +1,10 @@
 /** How a master that joins etcd, comes back or is adopted is written into the lists of members and masters. */
 import { applyPatch, structuredPatch } from "diff";
-import { type FileFacts, type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketed, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../../formats/etcd/conf.ts";
+import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";

@@ -2,12 +2,12 @@
 import { type MemberAddress, isSurvey, revisionOf } from "../../cluster/etcd/member-survey.ts";
 import type { ObservedMember, RemovalQuestion } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { EtcdFacts } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import type { EndpointStatus, ListedMember } from "../../formats/etcd/etcdctl-output.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } from "./change-hosts.ts";

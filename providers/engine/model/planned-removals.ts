@@ -1,6 +1,6 @@
 /** Which references to a leaving host the resources of this change will remove. */
-import type { FileReplacement } from "../../cluster/host/facts.ts";
 import { linesNaming } from "../../cluster/host/patterns.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 import { editsOfStep } from "../pages/steps.ts";
 import type { Step } from "./step.ts";

@@ -1,8 +1,8 @@
 /** What planners share: the facts that a plan cannot do without, and edits of files on hosts. */
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { Unanswered, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
 import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
 import {

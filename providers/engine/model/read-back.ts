@@ -1,6 +1,6 @@
 /** Decides from the hosts' facts whether a step whose answer was lost is done. */
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { isReachable } from "../../formats/facts.ts";
 import type { Step } from "./step.ts";
 import type { World } from "./world.ts";
 

@@ -3,12 +3,14 @@ import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { hasOperation } from "./change-hosts.ts";
+import { hasOperation, stayingMasters } from "./change-hosts.ts";
 import { hostsOfStayingMembers, identityOf } from "./identity.ts";
-import { asJoining } from "./returns.ts";
-import type { Change } from "./world.ts";
+import { nobodyEverLeft } from "./planner.ts";
+import { afterReturn, asJoining } from "./returns.ts";
+import type { Change, World } from "./world.ts";
 
 /** In seconds since the epoch; undefined if the API does not run, or its start is unknown. */
 const apiStartOf = ({ listeners, apiPort }: MasterFacts): number | undefined =>
@@ -40,4 +42,20 @@ export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited:
   const known = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
   // a list without any member leads to etcd in a way of its own, such as through a proxy
   return known > 0 && known <= faultTolerance(members.length);
+}
+
+/** A return does not finish a pending restart. These masters are restarted by the run after it. */
+export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
+  hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
+    ? stayingMasters(change).filter((host) => {
+        const facts = ifReachable(world.hosts[host]);
+        return facts !== undefined && isApiOlderThanConfig(facts);
+      })
+    : [];
+
+/** Masters whose APIs still use a list that includes a removed host, because `restart` is `later`. */
+export function mastersAwaitingRestart(world: World, change: Change): string[] {
+  if (change.settings.restart === "now") return [];
+  const now = { ...change, settings: { ...change.settings, restart: "now" as const } };
+  return change.planners.masterConfig(world, now).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
 }

@@ -1,9 +1,12 @@
 /** How a change looks once its returning masters are back. */
-import { mapValues } from "../../formats/collections.ts";
-import { withRole } from "../../formats/roles.ts";
-import { withRejoining, withReturning, withStaying } from "./change-edits.ts";
-import { returningHosts, stayingHosts } from "./change-hosts.ts";
-import type { Change } from "./world.ts";
+import type { ArchivedCredentials, MasterArchive } from "../../cluster/master/return-facts.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { type FileFacts, ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
+import { asMembers, withRole } from "../../formats/roles.ts";
+import { withLeaving, withRejoining, withReturning, withStaying } from "./change-edits.ts";
+import { returningHosts, returningMasters, stayingHosts } from "./change-hosts.ts";
+import { stayingEtcd } from "./members.ts";
+import type { Change, World } from "./world.ts";
 
 /** `on 2026-12-01`, or `earlier`. */
 export const retiredWhen = (left = "0"): string =>
@@ -18,3 +21,44 @@ export function afterReturn(change: Change): Change {
 /** The change in which they are masters that stay, and whose members are joined again. */
 export const asJoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
+
+/** The archive that is still to be put back there. */
+export const archiveDue = (name: string, { forReturn }: World): MasterArchive | undefined =>
+  ifKnown(forReturn?.archives?.[name]);
+
+/** The old machine's member, while etcd lists it. */
+export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
+  const lost = returningHosts(change)[name]?.lostMember;
+  return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lost)?.id;
+}
+
+/** The world once that member is removed. */
+export function withoutLostMember(name: string, world: World, change: Change): World {
+  const lost = lostMemberOf(name, world, change);
+  if (lost === undefined) return world;
+  const hosts = mapValues(world.hosts, (facts) =>
+    isReachable(facts) && facts.etcd !== undefined
+      ? { ...facts, etcd: { ...facts.etcd, members: facts.etcd.members.filter(({ id }) => id !== lost) } }
+      : facts,
+  );
+  return { ...world, hosts };
+}
+
+/** The change in which that member leaves. A new one takes its place, so how many are left is no risk. */
+export function losingMember(name: string, change: Change): Change {
+  const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
+  const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));
+  // a half-retired master that returns in the same run still has its member, which counts for the quorum
+  const halfRetired = mapValues(returningHosts(change), ({ address, roles, wasOut }) =>
+    wasOut ? undefined : { address, roles },
+  );
+  const others = withStaying(withReturning(change, {}), { ...stayingHosts(change), ...halfRetired });
+  return withLeaving({ ...others, settings: { ...change.settings, acknowledge } }, leaves);
+}
+
+export const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
+  ifKnown(forReturn?.credentials[name]);
+
+/** As it is, or as it will be once it is put back. */
+export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>
+  ifReachable(world.hosts[name])?.files.masterConfig ?? missingCredentials(name, world)?.masterConfig;

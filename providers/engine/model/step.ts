@@ -1,5 +1,5 @@
 /** The plan as data. Each resource adds its kinds of steps to `Steps`, at the top of its `plan.ts`. */
-import type { FileReplacement } from "../../cluster/host/facts.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
 
 /** The fields of each kind of step, by its name. */
 export interface Steps {

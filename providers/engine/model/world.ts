@@ -8,7 +8,6 @@ import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { type Unknown, type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { UndeclaredFacts } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleAnswer } from "../../cluster/inventory/ansible-check.ts";
@@ -17,10 +16,12 @@ import type { Leftovers } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
+import { type Unknown, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { KnownHosts } from "./change-hosts.ts";
+import type { OutputsAfterReturn } from "./inputs.ts";
 import { isLeavingNode } from "./nodes.ts";
 import type { Step } from "./step.ts";
 
@@ -107,6 +108,27 @@ export interface Change extends KnownHosts {
   readonly settings: Settings;
   /** The removal plans of all resources, in the chain's order. */
   readonly removals: readonly RemovalPlan[];
+  readonly planners: SharedPlanners;
+}
+
+/** The part of a change that does not depend on the ledger. */
+export type ChangeBasis = Pick<Change, "settings" | "removals" | "planners">;
+
+/** What the checks and MasterReturn need from other resources. The chain supplies it, so that they import none. */
+export interface SharedPlanners {
+  readonly masterConfig: Planner;
+  readonly flannel: Planner;
+  readonly masterReturn: Planner;
+  /** Adds the missing masters to the inventory, as if no host were leaving. */
+  readonly inventoryReturn: Planner;
+  /** Explains why missing masters cannot be added to the inventory. */
+  readonly inventoryNotes: (world: World, change: Change) => string[];
+  /** The other resources' parts in a return. */
+  readonly returnParts: Readonly<
+    Record<"hostsFile" | "etcdConf" | "masterConfig" | "flannel" | "pools" | "restarts", Planner>
+  >;
+  /** The outputs of the resources before MasterReturn, as they are once the masters are back. */
+  readonly outputsAfterReturn: (world: World, change: Change) => Partial<OutputsAfterReturn>;
 }
 
 /** Computes the steps that are still to be done. */

@@ -1,6 +1,6 @@
 /** How masters and etcd stand now, and will after the change, in one line. */
 import { type ObservedMember, quorumState as etcdStanding } from "../../cluster/etcd/quorum.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 import {

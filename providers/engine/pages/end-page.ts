@@ -76,3 +76,9 @@ const inState = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
 
 const reportHint = ownCommand("report");
+
+/** What it has found. */
+export interface ClusterProof {
+  /** One plain sentence each; empty: all is well. */
+  readonly troubles: readonly string[];
+}

@@ -1,6 +1,6 @@
 /** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import { balancerTurns } from "../model/balancer-order.ts";
 import {

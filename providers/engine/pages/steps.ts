@@ -1,6 +1,6 @@
 /** Steps as people read them: a numbered list with commands, and unified diffs with what looks secret masked. */
 import { createTwoFilesPatch } from "diff";
-import type { FileReplacement } from "../../cluster/host/facts.ts";
+import type { FileReplacement } from "../../formats/facts.ts";
 import { inventoryDiffOf } from "../../formats/inventory/masked-diff.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls } from "../../formats/text/quote.ts";

@@ -1,3 +1,5 @@
+import { type HostIdentity, hostApiPort } from "../addresses.ts";
+import { type FileEntry, hostServerEntries } from "./edit.ts";
 import { type ConfigFile, type ConfigLine, readConfigLines } from "./lines.ts";
 import { type ServerLine, serverLines } from "./servers.ts";
 
@@ -32,3 +34,11 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
     return files.every((file, at) => file === this.files[at]) ? this : new HaproxyConfig(files);
   }
 }
+
+/** The host's server lines for its API: when that restarts, its other services stay in the pool. */
+export const apiLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
+  hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
+
+/** A line without a port takes the client's. */
+export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity): boolean =>
+  port === undefined ? clientPorts.length === 0 || clientPorts.includes(hostApiPort(node)) : port === hostApiPort(node);

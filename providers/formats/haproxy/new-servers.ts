@@ -1,11 +1,9 @@
 /** Server lines for a master that no pool has yet, written like those of the other masters. */
-import { apiLines } from "../../cluster/haproxy/server-state.ts";
-import { hostApiPort } from "../../engine/model/identity.ts";
-import { type HostIdentity, bracketed, canonicalAddress, isIpLiteral } from "../addresses.ts";
+import { type HostIdentity, bracketed, canonicalAddress, hostApiPort, isIpLiteral } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
-import type { HaproxyConfig } from "./config.ts";
+import { type HaproxyConfig, apiLines } from "./config.ts";
 import { withoutOurMark } from "./edit.ts";
 import { withLineEnds } from "./former-positions.ts";
 import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";

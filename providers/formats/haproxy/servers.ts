@@ -1,5 +1,4 @@
-import { hostApiPort } from "../../engine/model/identity.ts";
-import { type HostIdentity, addressMatcher, isIpLiteral } from "../addresses.ts";
+import { type HostIdentity, addressMatcher, hostApiPort, isIpLiteral } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";

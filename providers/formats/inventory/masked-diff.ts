@@ -1,6 +1,6 @@
 /** The edit of an inventory as a diff for people: changed lines only, each hunk with its group, secrets masked. */
 import { structuredPatch } from "diff";
-import type { FileReplacement } from "../../cluster/host/facts.ts";
+import type { FileReplacement } from "../facts.ts";
 import { isSecretKey, maskLine } from "../text/mask.ts";
 import { escapeControls } from "../text/quote.ts";
 import { type InventoryForm, inventoryForm } from "./model/inventory.ts";

@@ -1,7 +1,7 @@
 /** Files on a host, byte for byte: read with the hash that a later replacement must still find. */
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
-import { type FileFacts, fileFromBytes } from "../../cluster/host/facts.ts";
+import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

@@ -1,5 +1,5 @@
 import type { Readable } from "node:stream";
-import type { Unknown, Unreachable } from "../../cluster/host/facts.ts";
+import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { RemoteError } from "./errors.ts";
 

@@ -1,37 +1,23 @@
 /** Asks `ansible-inventory` what the planned edit does, on copies on the machine that has the inventory. */
-import { leavingIdentities } from "../../actions/inventory/leaving.ts";
-import { type FileReplacement, isReachable } from "../../cluster/host/facts.ts";
-import {
-  type AnsibleAnswer,
-  type ExpectedHosts,
-  type FileBeforeAndAfter,
-  ansibleCheckInput,
-  ansibleCheckScript,
-  ansibleTimeout,
-  readAnsibleAnswer,
-} from "../../cluster/inventory/ansible-check.ts";
-import {
-  type InventoryFacts,
-  type InventoryFileFacts,
-  editableFiles,
-  inventoryFiles,
-} from "../../cluster/inventory/facts.ts";
+import { leavingIdentities, namesOfLeaving } from "../../actions/inventory/leaving.ts";
+import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
+import { compareInAnsible } from "../../cluster/inventory/collect.ts";
+import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
 import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
-import type { AnsibleCheck, InventoryProbes } from "../../engine/lifecycle/probes.ts";
+import type { InventoryProbes } from "../../engine/lifecycle/probes.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { leavingNamesIn } from "../../formats/inventory/edit.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
 import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { sha256Hex } from "../../formats/text/sha256.ts";
-import { encodeLike, originalBytes } from "../../remote/host/files.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
 import { findOwnChanges } from "./own-changes.ts";
 import type { PlannedEdit } from "./plan-commit.ts";
 import { planReturnAfter } from "./plan-return.ts";
-import { namesOfLeaving, planRemoval } from "./plan.ts";
+import { planRemoval } from "./plan.ts";
 import { withTexts } from "./returning.ts";
 
 /** Ansible takes seconds to start, and says the same of the same bytes: a run's answers, by the hash of the question. */
@@ -92,26 +78,4 @@ function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts
     [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsKeptWith(all.resolved, kept)]),
   );
   return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keeps, back: false };
-}
-
-const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>
-  edits.find(({ before }) => before.path === path)?.after ?? text;
-
-export async function compareInAnsible(
-  machine: ScriptRunner,
-  { inventory, edits, expected, known }: AnsibleCheck,
-): Promise<AnsibleAnswer> {
-  const strays = (inventory.strays ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
-  const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {
-    const before = originalBytes(file);
-    return { path: file.path, before, after: encodeLike(before, textAfterEdits(edits, file)) };
-  });
-  const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
-  const question = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
-  const options = { what: "asking ansible-inventory", deadline: 2 * ansibleTimeout + 20, stdin, limit: 256 * 2 ** 20 };
-  const stdout = known.get(question) ?? (await machine.ask(script, options)).stdout;
-  const answer = readAnsibleAnswer(stdout, expected);
-  // a time-out, or a program that was missing, may be over
-  if ("agrees" in answer) known.set(question, stdout);
-  return answer;
 }

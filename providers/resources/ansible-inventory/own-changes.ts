@@ -1,7 +1,6 @@
 /** Finds the edits that an earlier run made and did not commit, by making them again on the committed files. */
 import { authorityHolders, holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
 import { firstsWithout, leavingIdentities } from "../../actions/inventory/leaving.ts";
-import { fileFromBytes } from "../../cluster/host/facts.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
 import { withHostNames, withLeaving, withNodesLeaving } from "../../engine/model/change-edits.ts";
 import {
@@ -12,8 +11,10 @@ import {
   retiredMasters,
   retiredNodeBindings,
 } from "../../engine/model/change-hosts.ts";
+import { missingEntries, namesOfEntries } from "../../engine/model/inventory.ts";
 import { withNamesOfNodes } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { fileFromBytes } from "../../formats/facts.ts";
 import type { LeavingIdentity } from "../../formats/inventory/edit.ts";
 import {
   type Inventories,
@@ -25,7 +26,7 @@ import { declarationsOfName } from "../../formats/inventory/model/host-names.ts"
 import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
 import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { type InventoryFileTexts, missingEntries, namesOfEntries, restoreMasters, withTexts } from "./returning.ts";
+import { type InventoryFileTexts, restoreMasters, withTexts } from "./returning.ts";
 
 /** The hosts that an edit takes out, and those that it puts back. */
 export interface EditedHosts {

@@ -1,6 +1,6 @@
 /** The resource's plan: hosts leave the inventory, and masters are put back, in one run. */
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { Planner } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { findOwnChanges } from "./own-changes.ts";
 import type { PlannedEdit } from "./plan-commit.ts";
 import { planReturnAfter } from "./plan-return.ts";

@@ -1,34 +1,18 @@
 /** Plans to put working, declared masters back into the inventory, with their lines from the kept copies. */
 import { holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import { type InventoryFacts, hostVarsOf, placeOfHostVars } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
+import { type MissingEntry, missingIn, namesOfEntries } from "../../engine/model/inventory.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, planRemoval } from "./plan.ts";
-import {
-  type DeclaredHosts,
-  type FileWithMasters,
-  type MissingEntry,
-  missingEntries,
-  namesOfEntries,
-  presentAndFormerNames,
-  puttingBack,
-  restoreMasters,
-  withTexts,
-} from "./returning.ts";
-
-const missingIn = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>
-  unlessRefused(() => missingEntries(texts, change)) ?? [];
-
-/** Masters that `[masters]` lacks, and those that `[etcd]` lacks as their members join; none if it is not understood. */
-export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>
-  namesOfEntries(missingIn(inventory, change));
+import { type FileWithMasters, presentAndFormerNames, puttingBack, restoreMasters, withTexts } from "./returning.ts";
 
 function isWorkingMaster(world: World, name: string, change: Change): boolean {
   const facts = world.hosts[name];

@@ -1,7 +1,12 @@
 /** Plans the removal of retired hosts from the inventory. */
-import { holdersAfterRemoval } from "../../actions/inventory/ca-hosts.ts";
-import { leavingIdentities, leavingWholly, mostInTitle, takingOut } from "../../actions/inventory/leaving.ts";
-import { type FileReplacement, fileWithText, isReachable } from "../../cluster/host/facts.ts";
+import {
+  aliasesByHostVars,
+  editedInventory,
+  leavingIdentities,
+  mostInTitle,
+  takingOut,
+  varsOfLeaving,
+} from "../../actions/inventory/leaving.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
@@ -11,18 +16,15 @@ import {
   surplusCopies,
 } from "../../cluster/inventory/facts.ts";
 import type { InventoryCommit } from "../../cluster/inventory/git.ts";
-import { editFolder } from "../../cluster/inventory/ignored-files.ts";
-import { leavingHostNames, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { leavingHostNames } from "../../engine/model/change-hosts.ts";
+import { inventoryHost } from "../../engine/model/inventory.ts";
 import { nobodyLeaves } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import type { HostIdentity } from "../../formats/addresses.ts";
-import type { EditedInventories, FileEdit } from "../../formats/inventory/edit.ts";
-import { joinInventories, namesInInventory } from "../../formats/inventory/files.ts";
-import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
-import { nothingBeside } from "../../formats/inventory/model/inventory.ts";
+import { type FileReplacement, fileWithText, isReachable } from "../../formats/facts.ts";
+import type { FileEdit } from "../../formats/inventory/edit.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
-import { Refusal, Unanswered, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, Unanswered, refusedAt } from "../../formats/text/refusal.ts";
 import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, commitSteps, uncommittedRefusal } from "./plan-commit.ts";
 
@@ -117,45 +119,7 @@ function editRefusal(
       )
     : uncommittedRefusal(inventory, edits, ownChanges, change);
 }
-
-export const inventoryHost = ({ settings }: Change): string => settings.inventory.host ?? "this machine";
 const isLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
-
-/** Every name that the inventory has for these hosts. */
-export function namesOfLeaving(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
-  const all = inventory.texts.read();
-  return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(all, host)]));
-}
-
-/** Files and folders of `host_vars` of the hosts that leave, under every name that the inventory has for them. */
-export function varsOfLeaving(inventory: InventoryFacts, change: Change): string[] {
-  if ((inventory.hostVars ?? []).length === 0) return [];
-  return hostVarsOf(
-    inventory,
-    new Set([
-      ...namesOfLeaving(inventory, leavingWholly(inventory.texts.read(), change)),
-      ...aliasesByHostVars(inventory, change),
-    ]),
-  );
-}
-
-/** Names that only their `host_vars` tie to a leaving host, also those whose lines are gone already. */
-function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
-  const { hosts } = texts.beside;
-  if (hosts.size === 0) return new Set();
-  const all = texts.read();
-  const byLines = joinInventories(all.files, nothingBeside);
-  const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in stayingHosts(change)));
-  const leaving = leavingWholly(all, change);
-  const isLeavingHost = anyHostMatcher(leaving);
-  return new Set([
-    ...leaving.flatMap((host) => {
-      const known = unlessRefused(() => namesInInventory(byLines, host));
-      return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
-    }),
-    ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),
-  ]);
-}
 
 function moveSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
@@ -178,10 +142,6 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     return [{ ...step, notes: [why, ...(step.notes ?? [])] }];
   });
 }
-
-/** What the plan makes of the files. */
-export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
-  editFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));
 
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [

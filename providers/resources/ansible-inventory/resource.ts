@@ -2,8 +2,8 @@
  * The inventory (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3): a retired host leaves every group, and every other
  * byte stays. The old file is kept beside it. delete forgets.
  */
-import { isReachable } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
@@ -42,4 +42,4 @@ export const ansibleInventory = {
       inventory: { masters: groups["masters"] ?? [], nodes: groups["nodes"] ?? [], etcd: groups["etcd"] ?? [] },
     };
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<{ path: string }, { inventory: Record<"masters" | "nodes" | "etcd", string[]> }>;

@@ -1,18 +1,11 @@
 /** The masters that the inventory lacks, and its texts with their lines from the kept copies. */
-import { fileWithText } from "../../cluster/host/facts.ts";
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
-import {
-  type KnownHosts,
-  rejoiningMasters,
-  returningHosts,
-  returningMasters,
-  stayingAs,
-  stayingMasters,
-  staysAs,
-} from "../../engine/model/change-hosts.ts";
+import { staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
+import { type MissingEntry, isWithoutMember, namesOfEntries } from "../../engine/model/inventory.ts";
 import type { Change } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
+import { fileWithText } from "../../formats/facts.ts";
 import { type FirstOfGroup, restoreNames } from "../../formats/inventory/edit.ts";
 import {
   type Inventories,
@@ -28,50 +21,9 @@ import { differentKey, inventoryDifference } from "../../formats/inventory/model
 import { inventoryForm } from "../../formats/inventory/model/inventory.ts";
 import { groupsOfEtcdAlone } from "../../formats/inventory/model/leave-group.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
-import { hasRole, withRole } from "../../formats/roles.ts";
-import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
 
 export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
-export type DeclaredHosts = KnownHosts & Partial<Pick<Change, "settings">>;
-
-/** A master, and a group that is to list it and does not. */
-export interface MissingEntry {
-  readonly name: string;
-  readonly group: "masters" | "etcd";
-}
-
-export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
-  ...new Set(entries.map(({ name }) => name)),
-];
-
-/** A master whose member is down stays without the role `etcd`, so only its line tells that it has none. */
-const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
-  (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
-  (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));
-
-/** `[masters]` must list every master; `[etcd]` those whose members join or come back. @throws Refusal */
-export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
-  const lacking = (group: MissingEntry["group"], names: readonly string[]): MissingEntry[] => {
-    const listed = hostsInGroupOrder(
-      texts.read(),
-      group,
-      names.map((name) => identityOf(name, change)),
-    );
-    return [...new Set(names)].filter((name) => !listed.includes(name)).map((name) => ({ name, group }));
-  };
-  const halfBack = Object.keys(stayingAs(change, "etcd")).filter(
-    (name) => change.hosts[name]?.operations?.adoption?.after === "return",
-  );
-  const members = [...rejoiningMasters(change), ...halfBack, ...Object.keys(withRole(returningHosts(change), "etcd"))];
-  return [
-    ...lacking("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
-    ...lacking(
-      "etcd",
-      members.filter((name) => !isWithoutMember(name, change)),
-    ),
-  ];
-}
 
 const isListedIn = (texts: InventoryTexts, group: string, host: HostIdentity): boolean =>
   hostsInGroupOrder(texts.read(), group, [host]).length > 0;

@@ -3,18 +3,19 @@ import { posix } from "node:path";
 import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
-import { authorityDetails } from "../../actions/ca-holders.ts";
 import { isUnaltered } from "../../backup/store/local-archive.ts";
 import { isGzipped, openArchive, openingBy } from "../../backup/store/open-archive.ts";
 import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
 import { largestTree } from "../../cluster/master/ca-shell.ts";
 import {
   type DeliveredArchive,
+  authorityDetails,
   packAuthority,
   takeEtcdAuthority,
   takeFolder,
   takeSerial,
 } from "../../cluster/master/ca-transfer.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -23,7 +24,7 @@ import { RemoteError } from "../../remote/host/errors.ts";
 type HandOverStep = Step<"hand-over">;
 
 /** Where the authorities are put, wherever they were found. */
-const authorityFolders = { etcd: "/etc/etcd", openshift: "/etc/origin/master" } as const;
+const authorityFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
 
 /** What is sent, and where in it the authority lies. */
 interface AuthorityStream extends Omit<DeliveredArchive, "digest" | "run"> {

@@ -6,11 +6,11 @@ import { custodyOf, serialNumberOf } from "../../actions/ca-holders.ts";
 import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
 import { backupsAmong } from "../../backup/sets.ts";
 import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { leavingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { nobodyLeaves } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable } from "../../formats/facts.ts";
 
 /** The remaining hosts that take over from a leaving one, whether or not the hand-over is done. */
 export function newHoldersOf(world: World, change: Change): string[] {

@@ -1,20 +1,15 @@
 /** Plans the hand-over of the authorities and signers that leaving hosts hold. */
-import {
-  type Custody,
-  type HandOver,
-  authorityDetails,
-  custodyOf,
-  isReadableArchive,
-} from "../../actions/ca-holders.ts";
+import { type Custody, type HandOver, custodyOf, isReadableArchive } from "../../actions/ca-holders.ts";
 import { refuseHandOver } from "../../actions/ca-refusals.ts";
 import type { ArchivedAuthority, AuthorityName } from "../../cluster/archive/archived-ca.ts";
-import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { authorityDetails, handOverCommands } from "../../cluster/master/ca-transfer.ts";
 import { signerFolders } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** A host, or the archive of one that is gone. */
@@ -102,16 +97,3 @@ function handOverStep(authority: AuthorityName, { source, target, replaces }: Ha
     commands: handOverCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }
-
-const handOverCommands = (authority: AuthorityName, source: string): string[] =>
-  authority === "etcd"
-    ? [
-        `${source} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
-        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on a copy of index and serial",
-        "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca",
-      ]
-    : [
-        `${source} | tar -x ca.serial.txt   # into a private folder in /etc/origin/master`,
-        "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …",
-        "mv … /etc/origin/master/ca.serial.txt",
-      ];

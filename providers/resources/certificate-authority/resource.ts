@@ -6,8 +6,9 @@
  * hands over.
  */
 import { authorityNotes, keeperOf } from "../../actions/ca-holders.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
+import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { stepHostsInBrief } from "../../engine/pages/outline.ts";
 import { handOver, takeSigner } from "./apply.ts";
 import { planHolderBackups } from "./plan-backup.ts";
@@ -32,10 +33,10 @@ export const certificateAuthority = {
   },
   actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
   renewsOutputs: "until a return",
-  facts: (world, change, _inputs, before = {}) => {
-    const { etcd: last = "" } = (before["certificateAuthorities"] ?? {}) as { readonly etcd?: string };
+  facts: (world, change, _inputs, before) => {
+    const last = before.certificateAuthorities?.etcd ?? "";
     const etcd = keeperOf(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
     return { certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd } };
   },
-  notes: (world, change, outputs) => authorityNotes(world, change, outputs["certificateAuthorities"]),
-} satisfies ResourceKind;
+  notes: (world, change, outputs) => authorityNotes(world, change, outputs.certificateAuthorities),
+} satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "certificateAuthorities">>;

@@ -3,7 +3,7 @@
  * time, in which the load balancers are done; the drain waits for it, since only led controllers replace an evicted
  * pod. The manifest is moved to disabled/, never deleted. delete forgets.
  */
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stepHostsInBrief } from "../../engine/pages/outline.ts";
 import { planControllers } from "./plan.ts";
 
@@ -17,4 +17,4 @@ export const controllers = {
     on: `${stepHostsInBrief(steps, change)}: off, until others lead`,
   }),
   removals: () => [{ from: "the host", plan: planControllers }],
-} satisfies ResourceKind;
+} satisfies ResourceDefinition;

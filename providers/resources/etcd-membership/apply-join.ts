@@ -3,8 +3,9 @@ import { etcdPatience, growingPause } from "../../actions/etcd/apply-recheck.ts"
 import { askMember } from "../../actions/etcd/apply-view.ts";
 import { passingAnswers, requestMemberChange, waitUntilSettled } from "../../actions/etcd/apply.ts";
 import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
@@ -62,7 +63,7 @@ async function startAndAdd(context: StepContext, { host, joining, through }: Joi
 }
 
 async function enableEtcdPod(context: StepContext, host: string): Promise<void> {
-  const [from, to] = [`${masterPaths.disabled}/etcd.yaml`, `${masterPaths.pods}/etcd.yaml`];
+  const [from, to] = [`${masterPaths.disabled}/${etcdPod.manifest}`, `${masterPaths.pods}/${etcdPod.manifest}`];
   await permitChange(context);
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
   await hostOfChange(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
@@ -70,7 +71,7 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
 
 /** @returns the ids of all members */
 function waitUntilInStep(context: StepContext, host: string, revision: string): Promise<string[]> {
-  const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`master-logs etcd etcd\` there tells why not; \`etcd: false\` takes it out again)`;
+  const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`${masterLogsCommand("etcd")}\` there tells why not; \`etcd: false\` takes it out again)`;
   return waitForAnswer(context, what, catchUpSeconds, async () => {
     const { etcd, seen } = await askMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };

@@ -1,9 +1,10 @@
 /** Plans the removal of members, one after the other, and the edits of etcd.conf on the hosts that stay. */
-import { disableManifestCommands, disableManifestSteps } from "../../actions/static-pods/plan.ts";
+import { etcdConfOf, etcdOffSteps, serviceOffCommands, setAsideStep } from "../../actions/etcd/plan.ts";
+import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
+import { removeMemberCommand } from "../../cluster/commands.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
-import type { FileFacts } from "../../cluster/host/facts.ts";
-import { type MasterFacts, etcdConfReader, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
-import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
+import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { comingMembers, joiningMember } from "../../engine/model/joining.ts";
@@ -15,7 +16,6 @@ import {
   leavingMasterFacts,
   listEditInWords,
   nobodyLeaves,
-  stayingMasterFacts,
 } from "../../engine/model/planner.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -92,7 +92,7 @@ function removalStep(
     member: id,
     of,
     title: `remove etcd member ${id} (${who}, ${member?.peerURLs.join(" ") ?? ""})${note}; judged anew right before, then prove ${left} healthy member${left === 1 ? "" : "s"}`,
-    commands: [sh`etcdctl member remove ${id}`],
+    commands: [removeMemberCommand(id)],
   };
 }
 
@@ -141,29 +141,13 @@ const moveLeaderStep = (host: string, member: string, to: ObservedMember): Step 
   commands: [sh`etcdctl move-leader ${to.id}`],
 });
 
-const serviceOffCommands = [`systemctl disable --now ${etcdUnit}.service`];
-
 function stopLeaderStep(host: string, facts: MasterFacts, member: string, without: string): Step {
   const [what, how, commands] = hasEtcdService(facts)
     ? ["service", "stopped and disabled", serviceOffCommands]
-    : ["pod", "etcd.yaml to disabled/", disableManifestCommands("etcd.yaml")];
+    : ["pod", "etcd.yaml to disabled/", disableManifestCommands(etcdPod.manifest)];
   const title = `etcd ${what} off before its member is removed, since it leads and ${without} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
   return { do: "stop-leader", host, member, title, commands };
 }
-
-/** Switches off what runs etcd there, a service or a static pod. */
-export function etcdOffSteps(facts: MasterFacts, host: string): Step[] {
-  if (!hasEtcdService(facts)) return disableManifestSteps(facts, host, "etcd.yaml", 2379, false);
-  const title = "etcd service off: stopped and disabled, until port 2379 is closed";
-  return [{ do: "stop-etcd-service", host, title, commands: serviceOffCommands }];
-}
-
-export const setAsideStep = (host: string): Step => ({
-  do: "set-aside-data",
-  host,
-  title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
-  commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
-});
 
 function planEtcdOff(world: World, change: Change, host: string, stopped: boolean): Step[] {
   const facts = leavingMasterFacts(world, change, host);
@@ -172,14 +156,6 @@ function planEtcdOff(world: World, change: Change, host: string, stopped: boolea
     ...(stopped ? [] : etcdOffSteps(facts, host)),
     ...(change.settings.etcd.purge && facts.etcdData ? [setAsideStep(host)] : []),
   ];
-}
-
-/** @throws Unanswered when it could not be read */
-export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
-  const facts = stayingMasterFacts(world, host);
-  const file = facts.files.etcdConf;
-  if (file === undefined) throw new Unanswered(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
-  return { file, reader: etcdConfReader(facts) };
 }
 
 export const initialClusterEditor = (reader: ConfReader, world: World, change: Change): ListEditor => ({

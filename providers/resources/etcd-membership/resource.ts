@@ -8,9 +8,10 @@ import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
 import { removeMember, setAsideData } from "../../actions/etcd/apply.ts";
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { etcdPod } from "../../cluster/paths.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
+import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { comingMembers } from "../../engine/model/joining.ts";
 import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
 import { nobodyLeaves } from "../../engine/model/planner.ts";
@@ -18,8 +19,8 @@ import type { Planner } from "../../engine/model/world.ts";
 import { hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
 import { bracketed } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { joinMember } from "./apply-join.ts";
-import { planMembershipIn } from "./plan-return.ts";
 import { planConfEdits, planMembership, unprovedRemoval } from "./plan.ts";
 
 const planMembers: Planner = (world, change) =>
@@ -31,11 +32,12 @@ export const etcdMembership = {
   type: "EtcdMembership",
   name: "etcd",
   /** `members`: host name → peer URL. */
-  inputs: ({ masters }) => ({ members: mapValues(masters, ({ address }) => `https://${bracketed(address)}:2380`) }),
+  inputs: ({ masters }) => ({
+    members: mapValues(masters, ({ address }) => `https://${bracketed(address)}:${etcdPod.peerPort}`),
+  }),
   outputs: ["etcd"],
   list: "members",
   plan: planMembers,
-  planIn: planMembershipIn,
   brief: (steps, _world, change) => {
     const gone = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${hostsInBrief([step.of], change)})`] : [],
@@ -66,4 +68,4 @@ export const etcdMembership = {
     const mayFail = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - membersDown(change).length);
     return healthy ? { etcd: { members, leader, faultTolerance: mayFail } } : {};
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<{ members: HostAddresses }, Pick<OutputsAfterReturn, "etcd">>;

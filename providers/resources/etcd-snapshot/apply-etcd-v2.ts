@@ -1,7 +1,7 @@
 /** etcd's v2 store, which flannel and clusters upgraded from older releases keep data in. */
 import type { BackupOptions } from "../../backup/apply-archive.ts";
+import type { StoredCopy } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
-import type { StoredFile } from "../../backup/store/local-archive.ts";
 import { gunzipped } from "../../backup/store/open-archive.ts";
 import { readEntries } from "../../backup/store/tar-entries.ts";
 import { checkCounts, orDiscard, parseAnswer } from "../../backup/store/verify-copy.ts";
@@ -10,12 +10,6 @@ import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
 import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
 import { backupPlace } from "../../formats/backup-names.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-
-/** A file that is both on the host and on this machine. */
-export interface StoredCopy extends StoredFile {
-  /** On the host. */
-  path: string;
-}
 
 export interface V2BackupOptions extends BackupOptions {
   via: EtcdctlVia;

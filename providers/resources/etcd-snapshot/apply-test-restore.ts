@@ -1,5 +1,6 @@
 /** Proves a snapshot by restoring it into a scratch etcd, and comparing the number of keys with the cluster's. */
 import type { Readable } from "node:stream";
+import type { Rehearsal } from "../../backup/snapshot-record.ts";
 import {
   type RehearsalPrograms,
   chooseEtcd,
@@ -16,22 +17,6 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
-
-/** What came of it; part of the snapshot's record, its manifest, and the stack's outputs. */
-export type Rehearsal =
-  | {
-      rehearsed: true;
-      /** `this machine`, or the rehearsal host's name. */
-      where: string;
-      /** Version of the etcd that restored it. */
-      etcd: string;
-      /** Keys at `revision`, the same as in the live cluster. */
-      keys: number;
-      /** Decimal. */
-      revision: string;
-      seconds: number;
-    }
-  | { rehearsed: false; why: string };
 
 export interface RehearsalOptions {
   /** This machine; the rehearsal host; or nowhere, because the configuration says so. */

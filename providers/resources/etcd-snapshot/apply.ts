@@ -6,13 +6,13 @@ import { createHash } from "node:crypto";
 import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
-import type { DrillSummary } from "../../backup/drill/report.ts";
+import type { Rehearsal, SnapshotRecord } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
 import { type ArrivedFile, megabytes } from "../../backup/store/receive.ts";
 import { orDiscard, parseAnswer } from "../../backup/store/verify-copy.ts";
 import { linesByWord, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
-import { snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
+import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -27,25 +27,8 @@ import {
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import { type StoredCopy, takeV2Backup } from "./apply-etcd-v2.ts";
-import { type Rehearsal, type RehearsalOptions, rehearse } from "./apply-test-restore.ts";
-
-export interface SnapshotRecord extends StoredCopy {
-  /** Decimal. */
-  revision: string;
-  /** As `snapshot status` counts them: all revisions of all keys. */
-  keys: number;
-  /** Keys of the live cluster at `revision`. */
-  liveKeys: number;
-  rehearsal: Rehearsal;
-  /** Name of the host it was taken from. */
-  member: string;
-  /** ISO, UTC. */
-  takenAt: string;
-  v2: StoredCopy | null;
-  /** With `backup.drill`: how its set booted. */
-  drill?: DrillSummary;
-}
+import { takeV2Backup } from "./apply-etcd-v2.ts";
+import { type RehearsalOptions, rehearse } from "./apply-test-restore.ts";
 
 export interface SnapshotOptions extends BackupOptions {
   /** Exactly one, `https://ip:2379`, of that host's member. */
@@ -217,17 +200,6 @@ function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string
       `it holds revision ${revision}, the member is at ${now.revision} by now`,
       "see what writes so much, and run this again",
     );
-}
-
-/** How to restore without this program: as one new member, to which the others are added. */
-function snapshotRestoreCommands(sha256: string): string[] {
-  return [
-    `sha256sum <file>   # must be ${sha256}; stop etcd on every member first (move its static pod's manifest away)`,
-    "mv /var/lib/etcd /var/lib/etcd.old   # on the one host that begins anew; keep it",
-    "ETCDCTL_API=3 etcdctl snapshot restore <file> --data-dir /var/lib/etcd --name <member> --initial-cluster <member>=https://<ip>:2380 --initial-advertise-peer-urls https://<ip>:2380",
-    "set ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf to that one member, then bring its static pod back",
-    "add the others one by one with etcdctl member add, each with an empty /var/lib/etcd",
-  ];
 }
 
 /** The step of a plan. */

@@ -1,5 +1,5 @@
 /** Plans the drill that follows a snapshot, where `backup.drill` asks for it. */
-import { drillProgramNames, keptProgramsFolder } from "../../backup/drill/programs.ts";
+import { drillProgramNames, keptProgramsFolder } from "../../cluster/drill/programs.ts";
 import { planBackups } from "../../backup/plan.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";

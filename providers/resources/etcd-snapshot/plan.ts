@@ -1,8 +1,8 @@
 /** Plans the snapshot of etcd, and the backups of its configuration. */
+import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { isEmptiedMaster } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep } from "../../backup/plan.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
-import { clientUrl } from "../../cluster/etcd/shell.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import {
   leavesAs,
@@ -12,12 +12,10 @@ import {
   stayingMasters,
   staysAs,
 } from "../../engine/model/change-hosts.ts";
-import { identityOf } from "../../engine/model/identity.ts";
 import { leavingMasterFacts, stayingMasterFacts } from "../../engine/model/planner.ts";
-import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { ownEndpoint } from "../../formats/etcd/manifest.ts";
+import type { Change, Planner } from "../../engine/model/world.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
-import { Unanswered, refusedAt } from "../../formats/text/refusal.ts";
+import { Unanswered } from "../../formats/text/refusal.ts";
 import { planDrill } from "./plan-drill.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -66,27 +64,13 @@ export const planSnapshot: Planner = (world, change) => {
       via,
       ...(via === "oc-exec" ? { pod } : {}),
       title: `${scope}; ${describePlannedRehearsal(change)}${named || !staysAs(best.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
-      commands: [`etcdctl --endpoints ${endpoint} snapshot save /var/lib/etcd/… (${describeEtcdctlPlace(via, pod)})`],
+      commands: [
+        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/… (${describeEtcdctlPlace(via, pod)})`,
+      ],
     },
     ...planDrill(world, change),
   ];
 };
-
-const etcdManifest = `${masterPaths.pods}/etcd.yaml`;
-
-/**
- * Where etcd of a host is asked: as its manifest says, or else at its declared address.
- * @throws Refusal when the manifest names another host
- */
-export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {
-  const { manifest } = stayingMasterFacts(world, host).files;
-  const endpoint =
-    manifest && refusedAt(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
-  return {
-    endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
-    named: endpoint !== undefined,
-  };
-}
 
 function describeEtcdctlPlace(via: EtcdctlVia, pod: string): string {
   if (via === "host") return "etcdctl of the host";

@@ -3,32 +3,38 @@
  * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered and no later one
  * stands for it; delete forgets. With `backup.drill` the set is booted too. Nothing behind it runs when any check fails.
  */
-import { withLaterArchives } from "../../backup/apply-archive.ts";
 import { applyPrune } from "../../backup/apply-prune.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import { lostBackups } from "../../backup/store/local-archive.ts";
 import {
-  archiveRecordsIn,
+  type ArchiveRecords,
+  archiveRecordsOf,
   findLostArchives,
   notesOfLoss,
+  withLaterArchives,
   withoutLostRecords,
 } from "../../backup/store/lost-records.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
-import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
-import type { Outputs, ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
-import type { Step } from "../../engine/model/step.ts";
+import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
+import type { KeepsFiles, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { applyDrill } from "./apply-drill.ts";
-import { type SnapshotRecord, applySnapshot } from "./apply.ts";
+import { applySnapshot } from "./apply.ts";
 import { planSnapshot } from "./plan.ts";
+
+interface SnapshotOutputs {
+  readonly snapshot: StoredSnapshot | undefined;
+  readonly configs: ArchiveRecords;
+  readonly pending: readonly string[];
+}
 
 const remedy = "`up` takes a fresh snapshot";
 
-function findLostConfigs(outputs: Outputs, probes: LocalProbes) {
-  const left = removedHostsIn(outputs);
-  return findLostArchives(archiveRecordsIn(outputs["configs"]), left, remedy, probes);
-}
+const findLostConfigs = (outputs: Partial<SnapshotOutputs>, probes: LocalProbes) =>
+  findLostArchives(outputs.configs ?? {}, removedHostsIn(outputs), remedy, probes);
 
 export const etcdSnapshot = {
   type: "EtcdSnapshot",
@@ -50,7 +56,7 @@ export const etcdSnapshot = {
     );
     return {
       what: "snapshot",
-      on: `etcd, from ${hostsInBrief(from, change)}; /etc/etcd of each member${booted.join("")}`,
+      on: `etcd, from ${hostsInBrief(from, change)}; ${masterPaths.etcdFolder} of each member${booted.join("")}`,
     };
   },
   always: true,
@@ -59,35 +65,31 @@ export const etcdSnapshot = {
     drill: { apply: applyDrill, changes: "nothing" },
     prune: { apply: applyPrune, changes: "nothing" },
   },
-  remember: (records, before) => ({
-    snapshot: snapshotAmong(records) ?? before["snapshot"],
-    configs: {
-      ...withoutLostRecords(archiveRecordsIn(before["configs"]), before),
-      ...Object.fromEntries(
-        records.filter(({ step }) => step.do === "backup").map(({ step, record }) => [step.host, record]),
-      ),
-    },
+  remember: (records, { snapshot, configs = {}, pending }) => ({
+    snapshot: snapshotAmong(records) ?? snapshot,
+    configs: { ...withoutLostRecords(configs, pending), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes) => {
     const { snapshot } = outputs;
-    const configs = await withLaterArchives(outputs["configs"], "etcd-config", probes);
+    const configs = await withLaterArchives(outputs.configs ?? {}, "etcd-config", probes);
     return {
-      ...(snapshot !== undefined && { snapshot: await probes.orLaterSnapshot(snapshot as SnapshotRecord) }),
+      ...(snapshot !== undefined && { snapshot: await probes.orLaterSnapshot(snapshot) }),
       configs,
       ...notesOfLoss(await findLostConfigs({ ...outputs, configs }, probes)),
     };
   },
   lost: async (outputs, probes) => {
-    const snapshot = outputs["snapshot"] as SnapshotRecord | undefined;
+    const { snapshot } = outputs;
     if (snapshot === undefined) return ["no snapshot is recorded: `up` takes one"];
     const { renewable, final } = await findLostConfigs(outputs, probes);
     const data = await lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])], remedy, probes);
     return [...data, ...renewable, ...final];
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &
+  KeepsFiles<SnapshotOutputs>;
 
 /** The snapshot's record, with that of its drill. */
-function snapshotAmong(records: readonly { step: Step; record: object }[]): object | undefined {
+function snapshotAmong(records: readonly StepRecord[]): StoredSnapshot | undefined {
   const [snapshot, drill] = ["snapshot", "drill"].map((kind) => records.find(({ step }) => step.do === kind)?.record);
-  return snapshot && { ...snapshot, ...(drill && { drill }) };
+  return snapshot && { ...(snapshot as StoredSnapshot), ...(drill && { drill }) };
 }

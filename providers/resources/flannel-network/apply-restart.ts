@@ -1,7 +1,7 @@
 /** Restarts flanneld without docker. A master must be healthy again before the next host is touched. */
+import { unitCommand } from "../../cluster/commands.ts";
 import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
 import { judgeRestart, restartAloneScript, restartAloneSeconds } from "../../cluster/flannel-restart.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import { scriptInParts } from "../../cluster/host/framed-output.ts";
 import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
 import { masterFacts } from "../../cluster/master/facts.ts";
@@ -9,6 +9,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { Harm } from "../../remote/host/errors.ts";
 import { askHost } from "../../remote/host/host.ts";
 
@@ -30,10 +31,10 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
 
 async function restartPlainly(context: StepContext, name: string): Promise<void> {
   const host = hostOfChange(context, name);
-  await host.run("systemctl restart flanneld.service", { what: "restarting flanneld", deadline: 90 });
+  await host.run(unitCommand("restart", "flanneld"), { what: "restarting flanneld", deadline: 90 });
   await waitForAnswer(context, `${name}: flanneld active`, 30, async () => {
     const options = { what: "asking for flanneld", deadline: 20, ok: "any" } as const;
-    const { stdout } = await host.ask("systemctl is-active flanneld.service", options);
+    const { stdout } = await host.ask(unitCommand("is-active", "flanneld"), options);
     return stdout.trim() === "active" ? { done: undefined } : { seen: stdout.trim() };
   });
 }

@@ -1,6 +1,5 @@
 /** FlannelNetwork: the etcd endpoints of flannel. */
-import { restartAloneCommand } from "../../cluster/flannel-restart.ts";
-import { type FileFacts, type ServiceFacts, isReachable } from "../../cluster/host/facts.ts";
+import { flannelSteps } from "../../actions/plan-flannel.ts";
 import type { NodeFacts } from "../../cluster/master/facts.ts";
 import { hasOperation, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -16,6 +15,7 @@ import {
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { type FileFacts, isReachable } from "../../formats/facts.ts";
 import { addEndpoint, dropEndpoint } from "../../formats/flanneld.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -73,16 +73,4 @@ export const endpointsEditor = (world: World, change: Change): ListEditor => ({
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
   const list = editedList(host, file, change, { ...endpointsEditor(world, change), coming: comingMembers(change) });
   return list && fileEditStep(host, list.edit, listEditInWords(list, "the etcd endpoints"), list.dropped);
-}
-
-/** The edit, if any, and the restart that it or an earlier one asks for. */
-export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
-  const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
-  const spares = service?.requiredBy ?? [];
-  const edits = edit ? [edit] : [];
-  if (!restart) return edits;
-  const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
-  if (spares.length === 0) return [...edits, { ...step, commands: ["systemctl restart flanneld.service"] }];
-  const notes = [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`];
-  return [...edits, { ...step, spares, commands: [restartAloneCommand], notes }];
 }

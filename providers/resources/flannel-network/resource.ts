@@ -4,12 +4,11 @@
  * of them at a time. A node that fails or cannot be reached is left behind: it is told, kept as output `left`, and done
  * by the next `up`. delete forgets.
  */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition, VisitsNodes } from "../../engine/lifecycle/resource-definition.ts";
 import { countedNoun } from "../../engine/pages/layout.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
-import { planFlannelIn } from "./plan-return.ts";
 import { flannelNotWell, planFlannel, unreachableNodes } from "./plan.ts";
 import { refuseUnlearntNodes } from "./unrecorded-nodes.ts";
 
@@ -22,10 +21,9 @@ export const flannelNetwork = {
   list: "masters",
   also: ["nodes"],
   asks: ["nodes"],
-  planIn: planFlannelIn,
   plan: planFlannel,
   refuses: ({ settings }, olds, { decision }) =>
-    decision?.knewNodes === false ? refuseUnlearntNodes((olds["nodes"] ?? {}) as HostAddresses, settings) : [],
+    decision?.knewNodes === false ? refuseUnlearntNodes(olds.nodes ?? {}, settings) : [],
   brief: (steps) => ({
     what: "flannel",
     on: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
@@ -33,4 +31,4 @@ export const flannelNetwork = {
   removals: () => [{ from: "the cluster", plan: planFlannel }],
   actions: { "restart-flannel": { apply: restartFlannel, unproved: flannelNotWell, changes: "host" } },
   unanswered: unreachableNodes,
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<{ nodes: HostAddresses }> & VisitsNodes<{ nodes: HostAddresses }>;

@@ -1,6 +1,6 @@
 /** Of the nodes, a state of an earlier release has only the addresses, and only in this resource. */
-import type { HostAddresses } from "../../cluster/host/facts.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { type Settings, declaredHosts } from "../../formats/settings.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

@@ -1,12 +1,12 @@
 /** Plans the deletion of the retired hosts' entries from /etc/hosts. */
-import { judgeEntries } from "../../actions/hosts-file/verdicts.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
+import { judgeEntries } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { hostsCleanedLine } from "../../engine/ledger/ends.ts";
 import { stayingMasters, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { fileEditStep } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { withoutEntries } from "../../formats/hosts-file.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
 

@@ -4,15 +4,15 @@
  * MasterReturn puts the entries back, since that has to work without this resource too.
  */
 import { recordOnMasters, writeLinesOn } from "../../actions/apply-record-end.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { countedNoun } from "../../engine/pages/layout.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { planHostsCleanup } from "./plan.ts";
 
 export const hostsFile = {
   type: "HostsFile",
   name: "hosts-file",
-  isEnabled: ({ etcHosts }) => etcHosts === "clean",
   /** A cleanup that waits for the restart of the APIs is due when `restart` changes. */
   inputs: ({ restart }) => ({ restart }),
   list: "masters",
@@ -33,4 +33,4 @@ export const hostsFile = {
       changes: "members",
     },
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<Pick<Settings, "restart">>;

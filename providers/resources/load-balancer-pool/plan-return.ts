@@ -1,20 +1,20 @@
 /** LoadBalancerPool's part in a return: the master's server lines come back where they were, at every haproxy. */
+import { poolsToLeave, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
-import { identityAtBalancer, switchableLines } from "../../cluster/haproxy/server-state.ts";
-import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
-import { returningHosts, returningMasters } from "../../engine/model/change-hosts.ts";
+import { returningMasters } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored, keptTextsOf } from "../../engine/model/joining.ts";
 import { answeredBalancer } from "../../engine/model/planner.ts";
+import { identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf } from "../../formats/haproxy/remembered-lines.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
-import { isOutOfPool, putBackStep } from "./plan.ts";
 
 /** @throws Refusal where a haproxy would stay without a master that has not come back yet */
 export const planPoolsIn: Planner = (world, change) => {
@@ -61,20 +61,4 @@ function formerLines(balancer: string, world: World, change: Change): KnownLines
     return texts[counts.indexOf(Math.max(...counts))] ?? text;
   });
   return knownLinesOf(former, identities);
-}
-
-/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
-export function poolsToLeave(name: string, world: World, change: Change): string[] {
-  if (
-    returningHosts(change)[name]?.anew !== true ||
-    ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") !== false
-  )
-    return [];
-  const after = afterReturn(change);
-  return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
-    const facts = answeredBalancer(world, change, balancer);
-    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
-    // a pending reload comes first, and resets the state at run time
-    return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
-  });
 }

@@ -5,27 +5,34 @@
  */
 import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
 import { editPools } from "../../actions/pools/apply.ts";
+import { planBalancer, serversNotUp } from "../../actions/pools/plan.ts";
 import { backendOf } from "../../cluster/haproxy/server-state.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
-import type { Inputs, ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
-import { usualApiPort } from "../../engine/model/identity.ts";
+import type { ResourceDefinition, StoresFacts } from "../../engine/lifecycle/resource-definition.ts";
+import type { PoolsOutput } from "../../engine/model/inputs.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
+import type { World } from "../../engine/model/world.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
-import { withPort } from "../../formats/addresses.ts";
+import { usualApiPort, withPort } from "../../formats/addresses.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { planPoolsIn } from "./plan-return.ts";
-import { planBalancer, rememberedLines, serversNotUp, unrestorableLines } from "./plan.ts";
+import { rememberedLines, unrestorableLines } from "./remembered-lines.ts";
 
-const balancerIn = (inputs: Inputs): string => String(inputs["loadBalancer"]);
-const knownLinesIn = (inputs: Inputs): KnownLines => (inputs["lines"] ?? {}) as KnownLines;
+interface PoolInputs {
+  /** Host name → `address:port` of its API. */
+  readonly servers: HostAddresses;
+  readonly loadBalancer: string;
+  readonly config: string | undefined;
+  readonly service: string | undefined;
+  /** Where the server lines were last seen; `check` adds it. */
+  readonly lines?: KnownLines;
+}
 
 export const loadBalancerPool = {
   type: "LoadBalancerPool",
   beside: "Controllers",
-  /** `servers`: host name → `address:port` of its API. */
   inputs: ({ masters, loadBalancers }, loadBalancer) => {
     const entry = loadBalancers[loadBalancer];
     const { config, service } = entry?.kind === "haproxy" ? entry : {};
@@ -35,8 +42,7 @@ export const loadBalancerPool = {
   list: "servers",
   retiresNodes: "until done",
   also: ["loadBalancer", "config", "service"],
-  plan: (world, change, inputs) => planBalancer(balancerIn(inputs), knownLinesIn(inputs))(world, change),
-  planIn: planPoolsIn,
+  plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
   brief: (steps, _world, change) => {
     const on = steps.map(({ host }) => host);
     const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
@@ -59,18 +65,23 @@ export const loadBalancerPool = {
     balance: { apply: editPools, unproved: serversNotUp, changes: "host" },
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
   },
-  carry: (world, change, news, olds) => ({
-    lines: rememberedLines(world, change, balancerIn(news), knownLinesIn(olds)),
+  carry: (world, change, { loadBalancer }, { lines = {} }) => ({
+    lines: rememberedLines(world, change, loadBalancer, lines),
   }),
-  learns: (inputs, { lines }) => ({ lines: { ...lines, [balancerIn(inputs)]: knownLinesIn(inputs) } }),
-  notes: (world, change, outputs) => unrestorableLines(world, change, balancerIn(outputs), knownLinesIn(outputs)),
+  learns: ({ loadBalancer, lines = {} }, learnt) => ({ lines: { ...learnt.lines, [loadBalancer]: lines } }),
+  notes: (world, change, { loadBalancer, lines = {} }) => unrestorableLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
-  facts: (world, _change, inputs) => {
-    const facts = world.balancers[balancerIn(inputs)];
-    if (!isReachable(facts) || facts.config.files.length === 0) return {};
-    const pools: Record<string, Record<string, string>> = {};
-    for (const entry of serverEntries(facts.config))
-      (pools[backendOf(entry.section)] ??= {})[entry.server] = entry.address;
-    return { pools };
+  facts: (world, _change, { loadBalancer }) => {
+    const pools = poolsOutputOf(world, loadBalancer);
+    return pools ? { pools } : {};
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<PoolInputs, { pools: PoolsOutput }> & StoresFacts<PoolInputs>;
+
+export function poolsOutputOf(world: World, balancer: string): PoolsOutput | undefined {
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
+  const pools: PoolsOutput = {};
+  for (const entry of serverEntries(facts.config))
+    (pools[backendOf(entry.section)] ??= {})[entry.server] = entry.address;
+  return pools;
+}

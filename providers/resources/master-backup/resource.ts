@@ -3,24 +3,32 @@
  * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
  * altered and no later one stands for it; delete forgets, and removes no backup.
  */
-import { backUp, withLaterArchives } from "../../backup/apply-archive.ts";
+import { backUp } from "../../backup/apply-archive.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
 import { planBackups } from "../../backup/plan.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import {
-  archiveRecordsIn,
+  type ArchiveRecords,
+  archiveRecordsOf,
   findLostArchives,
   notesOfLoss,
+  withLaterArchives,
   withoutLostRecords,
 } from "../../backup/store/lost-records.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
-import type { Outputs, ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { KeepsFiles, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { filterKeys } from "../../formats/collections.ts";
+import type { Settings } from "../../formats/settings.ts";
 
-const findLost = (outputs: Outputs, probes: LocalProbes) =>
+interface BackupOutputs {
+  readonly backups: ArchiveRecords;
+  readonly pending: readonly string[];
+}
+
+const findLost = (outputs: Partial<BackupOutputs>, probes: LocalProbes) =>
   findLostArchives(
-    archiveRecordsIn(outputs["backups"]),
+    outputs.backups ?? {},
     filterKeys(removedHostsIn(outputs), (_name, { roles }) => roles.includes("master")),
     "`up` takes a fresh set of every master",
     probes,
@@ -51,18 +59,15 @@ export const masterBackup = {
       unproved: () => "a backup counts only once both copies are verified",
     },
   },
-  remember: (records, before) => ({
-    backups: {
-      ...withoutLostRecords(archiveRecordsIn(before["backups"]), before),
-      ...Object.fromEntries(records.map(({ step, record }) => [step.host, record])),
-    },
+  remember: (records, { backups = {}, pending }) => ({
+    backups: { ...withoutLostRecords(backups, pending), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes) => {
-    const backups = await withLaterArchives(outputs["backups"], "master", probes);
+    const backups = await withLaterArchives(outputs.backups ?? {}, "master", probes);
     return { backups, ...notesOfLoss(await findLost({ ...outputs, backups }, probes)) };
   },
   lost: async (outputs, probes) => {
     const { renewable, final } = await findLost(outputs, probes);
     return [...renewable, ...final];
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<Pick<Settings["backup"], "stamp">, BackupOutputs> & KeepsFiles<BackupOutputs>;

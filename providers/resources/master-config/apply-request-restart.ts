@@ -1,8 +1,9 @@
 /** Makes the kubelet restart a master's API: by a new pod if the manifest can be edited, otherwise by `master-restart`. */
 import { posix } from "node:path";
+import { restartApiCommand } from "../../cluster/commands.ts";
 import { apiManifestPath, restartValue, withRestartAnnotation } from "../../cluster/master/restart-annotation.ts";
 import type { RestartRequest } from "../../cluster/master/slow-start.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -42,7 +43,7 @@ export async function requestRestart(
   context.session.pages.found(
     `${name}: ${apiManifestPath} could not be edited (${obstacle}), so its API was restarted with master-restart`,
   );
-  const { code, stderr } = await host.run("/usr/local/bin/master-restart api", {
+  const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting api",
     deadline: 120,
     // master-restart gave up waiting for the container, which may still stop
@@ -72,7 +73,7 @@ async function annotateManifest(
       content: encodeLike(manifest.bytes, text),
       temporaryFolder: posix.dirname(masterPaths.pods),
       validate: (temporary) => sh`[ "$(stat -c %d -- ${temporary})" = "$(stat -c %d -- ${manifest.path})" ]`,
-      keepAs: `${posix.dirname(masterPaths.finished)}/apiserver.yaml.before-${session.run}`,
+      keepAs: `${posix.dirname(masterPaths.finished)}/${apiPod.manifest}.before-${session.run}`,
       deadline: 60,
     });
     return undefined;

@@ -1,10 +1,11 @@
 /** The APIs of masters that stay are restarted, one master at a time, out of the load balancers meanwhile. */
+import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
+import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
 import { renewalsIn } from "../../cluster/api/facts.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/watched-leases.ts";
 import { answerParts } from "../../cluster/host/framed-output.ts";
-import { apiPortShell } from "../../cluster/host/probe.ts";
 import { isNews, lastWordsIn, lastWordsScript } from "../../cluster/master/crash-log.ts";
 import {
   type RestartRequest,
@@ -25,25 +26,9 @@ import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
-import { quote } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { redact } from "../../remote/host/errors.ts";
-import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
-
-/**
- * The longest wait for a restarted API, in seconds. After `master-restart` or a crash, the kubelet's back-off lasts up
- * to 5 min; the start itself takes up to a minute.
- */
-export const restartSeconds = 390;
-
-/** `api` stands for the port in that master's master-config.yaml. */
-type ApiPort = number | "api";
-
-/** `/healthz/ready` of 3.11, `/readyz` of later ones; the body must say ok. */
-const readinessScript = (port: ApiPort): string =>
-  `${port === "api" ? `${apiPortShell}port=$(api_port)` : `port=${port}`}
-for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;
 
 /** Restarts the API of one staying master, which is out of every load balancer meanwhile. */
 export async function restartMaster(given: StepContext, step: Step<"restart-master">): Promise<void> {
@@ -69,15 +54,6 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
       ? { done: true }
       : { seen: answers.map((answer, n) => `${others[n] ?? ""} ${answer.seen}`).join("; ") };
   });
-}
-
-export async function askReadiness(
-  context: StepContext,
-  host: string,
-  port: ApiPort,
-): Promise<{ ready: boolean; seen: string }> {
-  const stdout = await askForOutput(context, host, readinessScript(port), "asking for readiness", 30);
-  return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
 /** Seconds for the old process to stop: the kubelet reads its manifests every 20 s, and waits 30 s for a container. */
@@ -124,11 +100,6 @@ async function restartApi(
 }
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
-
-export async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
-  const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
-  return (await askForOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
-}
 
 /** The longest wait for leading controllers, in seconds; a lease runs out after 15. */
 const takeoverSeconds = 120;

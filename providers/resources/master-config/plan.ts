@@ -1,7 +1,8 @@
 /** Plans the edits of the staying masters' configuration, and their restarts. */
 import { withAdoptedServers } from "../../actions/pools/adopted-servers.ts";
+import { describeTakeOut, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
+import { withdrawCommands } from "../../cluster/api/endpoint-scripts.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
-import { type FileFacts, ifReachable } from "../../cluster/host/facts.ts";
 import { apiManifestPath, restartAnnotation } from "../../cluster/master/restart-annotation.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
@@ -25,12 +26,13 @@ import {
   nobodyLeaves,
   stayingMasterFacts,
 } from "../../engine/model/planner.ts";
+import { haproxyNames, isOutOfPool } from "../../engine/model/pools.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
 import { isApiOlderThanConfig, isRestartUnderWay, knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
-import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
+import { type FileFacts, ifReachable } from "../../formats/facts.ts";
 import {
   addClientUrl,
   addNoProxy,
@@ -40,10 +42,7 @@ import {
   isEtcdUrl,
   masterCountOf,
 } from "../../formats/master-config.ts";
-import { haproxiesIn } from "../../formats/settings.ts";
 import { Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
-import { describeTakeOut, isOutOfPool, putBackStep } from "../load-balancer-pool/plan.ts";
-import { withdrawCommands } from "../service-endpoints/plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -62,15 +61,6 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
   faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
-
-/** A return does not finish a pending restart. These masters are restarted by the run after it. */
-export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
-  hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
-    ? stayingMasters(change).filter((host) => {
-        const facts = ifReachable(world.hosts[host]);
-        return facts !== undefined && isApiOlderThanConfig(facts);
-      })
-    : [];
 
 /** Our mark in a file shows that a run has left the master out, also if the state of that run is lost. */
 const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
@@ -200,28 +190,8 @@ function envStep(host: string, file: FileFacts, change: Change): Step | undefine
   return list && fileEditStep(host, list.edit, listEditInWords(list, "NO_PROXY"), list.dropped);
 }
 
-/** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
-export const mastersOutOfPools = (world: World, change: Change): string[] =>
-  stayingMasters(change).flatMap((host) => {
-    const out = haproxyNames(change).filter((name) =>
-      unlessRefused(() => isOutOfPool(world, change, name, host, isAtRest(change))),
-    );
-    return out.length === 0
-      ? []
-      : [`${host} is out of the pools of ${out.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
-  });
-
-const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));
-
 const otherHostsThan = (leaving: string, change: Change): string[] =>
   Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);
-
-/** Masters whose APIs still run with the list that names a host that left, since `restart` is `later`. */
-export function mastersAwaitingRestart(world: World, change: Change): string[] {
-  if (change.settings.restart === "now") return [];
-  const now = { ...change, settings: { ...change.settings, restart: "now" as const } };
-  return planMasterConfig(world, now).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
-}
 
 /** What the edit did, and nothing besides. */
 function describeConfigEdit(list: EditedList): string {

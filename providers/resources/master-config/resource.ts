@@ -4,13 +4,12 @@
  * meanwhile and ready before the next. delete forgets. It never restarts the only ready API.
  */
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { leavingMasters } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { restartMaster } from "./apply-restart-api.ts";
-import { planMasterConfigIn } from "./plan-return.ts";
 import { apiNotServing, planMasterConfig } from "./plan.ts";
 
 export const masterConfig = {
@@ -21,7 +20,6 @@ export const masterConfig = {
   list: "masters",
   also: ["restart"],
   plan: planMasterConfig,
-  planIn: planMasterConfigIn,
   brief: (steps, world, change) => {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
     const out = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
@@ -41,7 +39,7 @@ export const masterConfig = {
       changes: "host, cluster and balancers",
     },
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<{ restart?: "later" }>;
 
 /** While a master that leaves leads the controllers, nobody knows who will after it. */
 function leaderNote({ cluster }: World, change: Change): string {

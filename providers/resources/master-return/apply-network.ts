@@ -1,7 +1,7 @@
 /** Removes a returning master's stale CNI file, and waits until OpenShift SDN works there. */
-import { probeSdnPods } from "../../checks/collect-sdn.ts";
-import { ocEnvironment } from "../../cluster/api/oc-environment.ts";
+import { probeSdnPods } from "../../cluster/api/collect.ts";
 import { sdnNamespace } from "../../cluster/api/sdn.ts";
+import { kubeletQueryCommand } from "../../cluster/commands.ts";
 import { sdnCniFile } from "../../cluster/sdn-files.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
@@ -65,7 +65,7 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
  * cluster's name resolves to each master itself, no `sdn` pod can start before the local API does.
  */
 export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost): Promise<void> {
-  const query = `${ocEnvironment} oc --config=/etc/origin/node/node.kubeconfig --request-timeout=10s get --raw /version`;
+  const query = kubeletQueryCommand;
   if (await succeeds(context, sdn.name, `${query} || ${query}`, "querying the API as the kubelet does"))
     await awaitNetwork(context, sdn);
   else context.say(`the kubelet of ${sdn.name} reaches no API yet, so its pod network is checked after its API starts`);

@@ -1,23 +1,18 @@
 /** Switches a retired master on again: node service, static pods, Node. */
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { moveManifestBack } from "../../actions/static-pods/apply.ts";
-import { probeEgress } from "../../checks/dependents/collect.ts";
+import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
+import { probeEgress } from "../../cluster/api/collect.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { patchSubnetWords } from "../../cluster/api/host-egress.ts";
+import { masterLogsCommand, ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
+import { apiPod } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import {
-  hostOfChange,
-  ocAsAdmin,
-  permitChange,
-  queryNodes,
-  waitForAnswer,
-} from "../../engine/lifecycle/step-context.ts";
+import { hostOfChange, permitChange, queryNodes, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { sh } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { askReadiness, listeningProcess, restartSeconds } from "../master-config/apply-restart-api.ts";
 import { awaitNetwork, awaitNetworkBeforeApi, removeStaleCniFile } from "./apply-network.ts";
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 
@@ -31,7 +26,7 @@ export async function startNodeService(
 ): Promise<void> {
   if (first !== undefined) await prepareFirstStart(context, host, first);
   if (sdn !== undefined) await removeStaleCniFile(context, sdn);
-  const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl start ${`${unit}.service`} 2>&1`;
+  const script = `${unitCommand("enable", unit)} 2>&1 && ${unitCommand("start", unit)} 2>&1`;
   await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }
 
@@ -43,8 +38,8 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
     await permitChange(context);
   }
   await moveManifestBack(context, host, manifest);
-  const isApi = manifest === "apiserver.yaml";
-  const logs = `\`master-logs ${isApi ? "api api" : "controllers controllers"}\` there tells why not`;
+  const isApi = manifest === apiPod.manifest;
+  const logs = `\`${masterLogsCommand(isApi ? "api" : "controllers")}\` there tells why not`;
   await waitForAnswer(
     context,
     `${host}: ${isApi ? "API ready" : "controllers running"} (${logs})`,

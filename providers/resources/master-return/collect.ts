@@ -1,10 +1,9 @@
 /** Reads the copies that retirements kept beside the files they edited, and what a master that comes back lacks. */
-import { hasApiManifest } from "../../backup/new-machine/files.ts";
-import { type Unknown, ifReachable, isReachable, partText } from "../../cluster/host/facts.ts";
-import { answerPartsInOrder, largestFile, scriptInParts } from "../../cluster/host/framed-output.ts";
+import { hasApiManifest } from "../../cluster/archive/master-files.ts";
+import { askedAtOnce } from "../../cluster/host/kept-copies.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
-import type { KeptTexts, ReturnFacts } from "../../cluster/master/return-facts.ts";
+import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { type LookAccess, answeringMasters } from "../../engine/lifecycle/fact-access.ts";
 import { hasOperation, returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -12,14 +11,10 @@ import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { awaitValues, filterKeys, mapValues } from "../../formats/collections.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
-import { sh } from "../../formats/text/quote.ts";
-import { type RemoteHost, askOrUnknown } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
-
-/** Different copies of one file that are read, and hosts that are asked at the same time. */
-const [mostCopies, askedAtOnce] = [8, 20];
 
 /** The part `forReturn` of the world, and the facts that empty machines will have. Never throws. */
 export async function lookForReturn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
@@ -66,16 +61,6 @@ async function lookAtKeptTexts(session: LookAccess, world: World, change: Change
   return kept;
 }
 
-export function probeKeptTexts(
-  host: RemoteHost,
-  paths: readonly string[],
-  pattern: string,
-): Promise<KeptTexts | Unknown> {
-  const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
-  const parse = (stdout: string): KeptTexts => ({ texts: keptTexts(stdout, paths) });
-  return askOrUnknown(host, keptTextsProbe(paths, pattern), options, parse);
-}
-
 function editedPaths(name: string, { hosts, balancers, nodes }: World): string[] {
   const { etcdConf, masterConfig, masterEnv, flanneld } = masterPaths;
   const paths = [
@@ -84,22 +69,4 @@ function editedPaths(name: string, { hosts, balancers, nodes }: World): string[]
     ...(ifReachable(balancers[name])?.config.files ?? []).map(({ path }) => path),
   ];
   return [...new Set(paths)];
-}
-
-/** A copy has the time at which its text was written. @param words an extended regular expression */
-export const keptTextsProbe = (paths: readonly string[], words: string): string =>
-  scriptInParts(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
-  for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
-  while read -r _ one && [ $count -lt ${mostCopies} ]; do
-    grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${words} >/dev/null || continue
-    sum=$(sha256sum <"$one"); case $sums in *"$sum"*) continue ;; esac
-    sums=$sums$sum count=$((count + 1)); file "$2" "$one"
-  done; }
-n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
-
-export function keptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
-  const parts = answerPartsInOrder(stdout).filter(([, { state }]) => state === 0);
-  const textsOf = (at: number): string[] =>
-    parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
-  return Object.fromEntries(paths.map((path, at) => [path, textsOf(at)]));
 }

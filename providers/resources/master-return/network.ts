@@ -1,8 +1,8 @@
 /** The pod network of a returning master. Its Node's Ready condition only shows that the kubelet has seen a CNI file. */
 import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable } from "../../formats/facts.ts";
 
 export interface SdnHost {
   /** The returning master's declared name. */

@@ -1,38 +1,39 @@
 /** Plans what is done on a master that comes back: its files, its member, its static pods, its Node. */
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
+import { etcdOffSteps } from "../../actions/etcd/plan.ts";
+import { flannelSteps } from "../../actions/plan-flannel.ts";
 import { planEgressRestore } from "../../actions/remembered-egress.ts";
 import { disableManifestSteps } from "../../actions/static-pods/plan.ts";
 import { type HostEgress, patchSubnetWords } from "../../cluster/api/host-egress.ts";
 import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
-import { type FileFacts, ifKnown, ifReachable } from "../../cluster/host/facts.ts";
+import { enableManifestCommand, ocCommand, unitCommand } from "../../cluster/commands.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
+import { type FirstStart, clusterDnsName, formatFirstStart, secondaryPorts } from "../../cluster/master/first-start.ts";
 import type { ArchivedCredentials } from "../../cluster/master/return-facts.ts";
-import { controllersPod, masterPaths } from "../../cluster/paths.ts";
+import { apiPod, controllersPod, etcdPod } from "../../cluster/paths.ts";
 import { sdnCniFile } from "../../cluster/sdn-files.ts";
 import { withRejoining } from "../../engine/model/change-edits.ts";
 import { type ReturningMaster, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { hostApiPort, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../../engine/model/planner.ts";
-import { afterReturn, asJoining } from "../../engine/model/returns.ts";
+import {
+  afterReturn,
+  asJoining,
+  missingCredentials,
+  ownMasterConfig,
+  withoutLostMember,
+} from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { hostApiPort } from "../../formats/addresses.ts";
+import { type FileFacts, ifKnown } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { escapeControls, firstOfList, sh } from "../../formats/text/quote.ts";
-import { etcdOffSteps } from "../etcd-membership/plan.ts";
-import { withCurrentEndpoints } from "../flannel-network/plan-return.ts";
-import { flannelSteps } from "../flannel-network/plan.ts";
-import { withCurrentClientUrls, withCurrentNoProxy } from "../master-config/plan-return.ts";
 import { type SdnHost, sdnHostOf } from "./network.ts";
-import {
-  type FirstStart,
-  clusterDnsName,
-  firstStartOf,
-  formatFirstStart,
-  secondaryPorts,
-} from "./new-machine/first-start.ts";
-import { lostMemberSteps, restoreSteps, takeOutSteps, withoutLostMember } from "./new-machine/plan.ts";
+import { firstStartOf, lostMemberSteps, restoreSteps, takeOutSteps } from "./new-machine/plan.ts";
+import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from "./own-lists.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -58,13 +59,6 @@ declare module "../../engine/model/step.ts" {
 
 export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
 
-const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
-  ifKnown(forReturn?.credentials[name]);
-
-/** As it is, or as it will be once it is put back. */
-export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>
-  ifReachable(world.hosts[name])?.files.masterConfig ?? missingCredentials(name, world)?.masterConfig;
-
 export function planOwnSteps(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];
   const facts = stayingMasterFacts(world, name);
@@ -75,7 +69,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   const files = master.wasOut ? ownFileSteps(name, world, change, isFirstStartDue) : [];
   const isOff = (manifest: string): boolean =>
     !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
-  const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff("etcd.yaml");
+  const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff(etcdPod.manifest);
   const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
   const join = needsJoin
     ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asJoining(change), [name]))
@@ -83,8 +77,8 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   const lost = lostMemberSteps(name, world, change);
   // no data is set aside while etcd lists its member
   const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
-  const api = manifestStep(name, "apiserver.yaml", hostApiPort(identityOf(name, change)));
-  const isLed = facts.listeners.some((listener) => listener.port === 8444);
+  const api = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
+  const isLed = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
     ...onLine("make ready", [
       ...restoreSteps(name, world),
@@ -96,7 +90,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     ]),
     ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
     ...onLine("switch on", [
-      ...(isOff("apiserver.yaml") ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
+      ...(isOff(apiPod.manifest) ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
       ...(isOff(controllersPod.manifest) || !isLed
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
@@ -136,7 +130,7 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
   // a master that was retired while it was dead has started with its old lists
   const off = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
-    ...disableManifestSteps(facts, name, "apiserver.yaml", facts.apiPort, false),
+    ...disableManifestSteps(facts, name, apiPod.manifest, facts.apiPort, false),
   ];
   return [
     ...credentialSteps(name, world),
@@ -179,8 +173,8 @@ function serviceSteps(
   const commands = [
     ...(first ? formatFirstStart(first) : []),
     ...(sdn ? [sh`rm -f ${sdnCniFile}   # unless its Node still has an sdn pod`] : []),
-    sh`systemctl enable ${unit}.service`,
-    sh`systemctl start ${unit}.service`,
+    unitCommand("enable", unit),
+    unitCommand("start", unit),
   ];
   const before = first
     ? `apply its restored settings; verify that ${first.from} reaches its ports ${first.ports.join(", ")}; `
@@ -195,10 +189,10 @@ const manifestStep = (host: string, manifest: string, port: number): Step<"enabl
   manifest,
   port,
   title:
-    manifest === "apiserver.yaml"
+    manifest === apiPod.manifest
       ? `API on: ${manifest} back from disabled/, until it is ready`
       : `controllers on: ${manifest} back from disabled/, until port ${port} is open`,
-  commands: [`mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`],
+  commands: [enableManifestCommand(manifest)],
 });
 
 const afterNetwork = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>
@@ -242,6 +236,6 @@ function nodeStep(node: string, master: ReturningMaster, world: World, change: C
       ],
     }),
     title: `wait until the Node ${called} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
-    commands: [...first, ...(egress ? [patchSubnetWords(called, egress)] : []), last].map((words) => sh`oc ${words}`),
+    commands: [...first, ...(egress ? [patchSubnetWords(called, egress)] : []), last].map(ocCommand),
   };
 }

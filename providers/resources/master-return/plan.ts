@@ -1,36 +1,27 @@
 /** The order of a return: the master works before anybody is sent to it. */
-import { planHostsRestore } from "../../actions/hosts-file/plan-return.ts";
+import { apiPod } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { countedNoun } from "../../engine/pages/layout.ts";
 import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
-import { planMembershipIn } from "../etcd-membership/plan-return.ts";
-import { planFlannelIn } from "../flannel-network/plan-return.ts";
-import { planPoolsIn } from "../load-balancer-pool/plan-return.ts";
-import { planMasterConfigIn, planRestartsAfterReturn } from "../master-config/plan-return.ts";
 import { onLine, planOwnSteps } from "./plan-host.ts";
 
 const lineOrder = ["make ready", "etcd", "switch on", "node"];
-
-/** The `planIn` of each resource that has one, in the order of a return, with its line on the plan's page. */
-export const returnPlanners: readonly (readonly [line: string, planIn: Planner])[] = [
-  ["files", planMembershipIn],
-  ["files", planMasterConfigIn],
-  ["flannel", planFlannelIn],
-  ["balancers", planPoolsIn],
-];
 
 export const planReturn: Planner = (world, change) => {
   if (!hasOperation(change, "return")) return [];
   const own = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
     planOwnSteps(name, master, world, change),
   );
+  const parts = change.planners.returnParts;
   return [
-    ...onLine("/etc/hosts", planHostsRestore(world, change)),
+    ...onLine("/etc/hosts", parts.hostsFile(world, change)),
     ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
-    ...returnPlanners.flatMap(([line, planIn]) => onLine(line, planIn(world, change))),
-    ...onLine("restart API", planRestartsAfterReturn(world, change)),
+    ...onLine("files", [...parts.etcdConf(world, change), ...parts.masterConfig(world, change)]),
+    ...onLine("flannel", parts.flannel(world, change)),
+    ...onLine("balancers", parts.pools(world, change)),
+    ...onLine("restart API", parts.restarts(world, change)),
   ];
 };
 
@@ -43,7 +34,7 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
   const lost = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
   const joining = steps.filter((step) => step.do === "join-member");
-  const pods = steps.map((step) => ("manifest" in step && step.manifest === "apiserver.yaml" ? "API" : "controllers"));
+  const pods = steps.map((step) => ("manifest" in step && step.manifest === apiPod.manifest ? "API" : "controllers"));
   const on: Readonly<Record<string, string>> = {
     "/etc/hosts": `${countedNoun(steps.length, "host")}: put back its entries`,
     "make ready": `${hosts}: ${has({

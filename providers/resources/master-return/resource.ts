@@ -4,16 +4,10 @@
  * inventory. It deletes no file but the SDN's stale CNI file, and restarts an API only if that would know too few
  * etcd members; delete forgets.
  */
-import type { Outputs, ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
+import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { isAtRest } from "../../engine/model/planner.ts";
-import { afterReturn } from "../../engine/model/returns.ts";
-import { mapValues } from "../../formats/collections.ts";
-import { withInventoryReturned } from "../ansible-inventory/plan-return.ts";
-import { certificateAuthority } from "../certificate-authority/resource.ts";
-import { etcdMembership } from "../etcd-membership/resource.ts";
-import { loadBalancerPool } from "../load-balancer-pool/resource.ts";
-import { serviceEndpoints } from "../service-endpoints/resource.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
 import { putMasterOnMachine, removeLostMember, takeOutUntilReady } from "./new-machine/apply.ts";
@@ -38,23 +32,9 @@ export const masterReturn = {
   },
   renewsOutputs: "always",
   // the earlier resources wrote their outputs before the master was back
-  facts: (world, change, _inputs, before = {}) => {
-    // they are kept up to date here until an operation updates the earlier resources
-    const last = (before["afterwards"] ?? {}) as Outputs;
-    if (!hasOperation(change, "return") && (!isAtRest(change) || Object.keys(last).length === 0))
-      return { afterwards: {} };
-    const after = afterReturn(change);
-    return {
-      afterwards: {
-        ...last,
-        ...certificateAuthority.facts(withInventoryReturned(world, change), after, last),
-        ...etcdMembership.facts(world, after),
-        ...serviceEndpoints.facts(world),
-        pools: mapValues(
-          world.balancers,
-          (_facts, loadBalancer) => loadBalancerPool.facts(world, after, { loadBalancer }).pools,
-        ),
-      },
-    };
+  facts: (world, change, _inputs, { afterwards: last = {} }) => {
+    // They are kept up to date here until an operation updates the earlier resources.
+    const isCurrent = hasOperation(change, "return") || (isAtRest(change) && Object.keys(last).length > 0);
+    return { afterwards: isCurrent ? { ...last, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<object, { afterwards: Partial<OutputsAfterReturn> }>;

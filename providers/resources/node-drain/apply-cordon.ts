@@ -1,6 +1,7 @@
 /** Nodes are made unschedulable, and schedulable again. */
+import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, ocAsAdmin, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { hostOfChange, queryNodes } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 

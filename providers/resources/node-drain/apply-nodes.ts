@@ -2,8 +2,9 @@
 import { infrastructureOf, workloadKey } from "../../actions/drain/capacity.ts";
 import { namespacedName } from "../../actions/drain/dry-run.ts";
 import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, ocAsAdmin, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { hostOfChange, permitChange } from "../../engine/lifecycle/step-context.ts";
 import { leavingHosts } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames, withLeavingNodes } from "../../engine/model/nodes.ts";

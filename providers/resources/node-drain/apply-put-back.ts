@@ -2,6 +2,7 @@
 import { editPools } from "../../actions/pools/apply.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { moveManifestBack, waitForPort } from "../../actions/static-pods/apply.ts";
+import { uncordonCommand } from "../../cluster/commands.ts";
 import { controllersPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { permitChange } from "../../engine/lifecycle/step-context.ts";
@@ -92,7 +93,7 @@ const commandOutcome = (balancer: string, names: readonly string[]): ReturnOutco
 });
 
 export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<ReturnOutcome> {
-  const by = `\`oc adm uncordon ${nodeNameOf(node, context.change)}\``;
+  const by = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
   if (!wanted)
     return { done: false, says: `${node} stays unschedulable, as it was before this run (${by} changes that).` };
   try {

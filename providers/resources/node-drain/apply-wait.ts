@@ -1,8 +1,9 @@
 /** Waits for pods: until they are ready again after a drain, or until the scheduler has tried them. */
 import { controllerInWords } from "../../actions/drain/applications.ts";
-import { askForWorkloads } from "../../actions/drain/collect-capacity.ts";
-import { controllerKey, firstFew } from "../../actions/drain/dry-run.ts";
+import { firstFew } from "../../actions/drain/dry-run.ts";
 import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import { askForWorkloads } from "../../cluster/api/collect.ts";
+import { controllerKey } from "../../cluster/api/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";

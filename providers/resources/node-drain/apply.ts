@@ -2,14 +2,16 @@
 import { PassThrough } from "node:stream";
 import { askForBudgets } from "../../actions/drain/collect-pdbs.ts";
 import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "../../actions/drain/dry-run.ts";
+import { nodeStanding, nodeStandingInWords } from "../../actions/drain/node-status.ts";
 import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../../cluster/api/drain-script.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
-import type { Unknown } from "../../cluster/host/facts.ts";
+import { uncordonCommand } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, permitChange, queryPods, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteError, unknownOutcomes } from "../../remote/host/errors.ts";
@@ -17,7 +19,6 @@ import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { returnToService } from "./apply-put-back.ts";
 import { awaitEvictedPods } from "./apply-wait.ts";
-import { nodeStanding, nodeStandingInWords } from "./plan.ts";
 
 type DrainStep = Step<"drain" | "drain-node">;
 
@@ -176,7 +177,7 @@ async function describeWayBack({ session, change }: StepContext, node: string): 
   const stays = nodeStandingInWords(standing);
   const lines = standing.out.filter((balancer) => balancer in world.balancers);
   const back = [
-    `oc adm uncordon ${nodeNameOf(node, change)}`,
+    uncordonCommand(nodeNameOf(node, change)),
     ...(lines.length === 0
       ? []
       : [

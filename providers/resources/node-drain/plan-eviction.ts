@@ -3,10 +3,10 @@ import { type ReadyPods, controllerInWords, pinnedControllers, podsToMove } from
 import { budgetInWords, firstFew, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
 import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
-import type { Unknown } from "../../cluster/host/facts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { ShownStep, Step, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 
 export function planDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {

@@ -1,22 +1,14 @@
 /** Plans the drains of nodes that leave, in waves, and fewer routers or registries where no host is left for them. */
-import {
-  type ReadyPods,
-  findApplications,
-  isReplica,
-  planAwaitedPods,
-  podsToMove,
-} from "../../actions/drain/applications.ts";
+import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
 import { type Scaling, rehearseRoom } from "../../actions/drain/capacity.ts";
-import { finishedPodsInTheWay, isEvictable, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
-import type { PodFacts } from "../../cluster/api/facts.ts";
-import { ifKnown, ifReachable } from "../../cluster/host/facts.ts";
+import { finishedPodsInTheWay, namespacedName } from "../../actions/drain/dry-run.ts";
+import { ocCommand, uncordonCommand } from "../../cluster/commands.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
-import { isLeavingNode, leavingNodeNames } from "../../engine/model/nodes.ts";
+import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import { answeredCluster } from "../../engine/model/planner.ts";
 import type { Step, Steps } from "../../engine/model/step.ts";
-import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
-import { sh } from "../../formats/text/quote.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import { Unanswered } from "../../formats/text/refusal.ts";
 import { evictionOf, planDeletion } from "./plan-eviction.ts";
 
@@ -32,33 +24,6 @@ declare module "../../engine/model/step.ts" {
 
 /** A drain holds one of the eight channels of its master's connection, and what it asks meanwhile two more. */
 const drainsOnOneMaster = 2;
-
-interface NodeToDrain {
-  readonly name: string;
-  readonly isSchedulable: boolean;
-  readonly pods: readonly PodFacts[];
-  /** The PDBs and applications of its pods. */
-  readonly shares: ReadonlySet<string>;
-  readonly isBlocked: boolean;
-}
-
-/** The nodes that are not drained yet; those that a budget blocks now come last. */
-export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
-  const budgets = ifKnown(world.budgets);
-  const cluster = ifReachable(world.cluster);
-  const applicationOf = findApplications(world);
-  const all = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
-    if (!isLeavingNode(name, change) || isBeyondDraining(name, world, change)) return [];
-    const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
-    if (unschedulable && podsToMove(name, world).length === 0) return [];
-    const rehearsal = budgets && rehearseDrain(name, pods, budgets);
-    // pods whose budgets are not known may share one
-    const under = pods.flatMap((_pod, at) => rehearsal?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
-    const shares = new Set([...under, ...pods.filter(isReplica).map(applicationOf)]);
-    return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (rehearsal?.blocking.length ?? 0) > 0 }];
-  });
-  return all.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
-}
 
 /** Each node goes into the first wave that has room and shares nothing with it. */
 function wavesOf(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
@@ -116,7 +81,7 @@ function nodeDrainStep(
     commands: [
       ...commands,
       `# if it is blocked after ${eviction.timeout} s, the other nodes are drained, nothing that comes later is done, and`,
-      uncordon ? sh`#   oc adm uncordon ${nodeNameOf(node, change)}` : `#   ${node} stays unschedulable`,
+      uncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable`,
     ],
   };
 }
@@ -136,6 +101,6 @@ const scaleStep = ({ why, ...scaling }: Scaling, host: string): Step<"scale"> =>
   ...scaling,
   line: "scale",
   title: `scale ${namespacedName(scaling.workload)} from ${scaling.from} to ${scaling.to}: no host is left for more`,
-  commands: [sh`oc ${scaleWords(scaling)}`],
+  commands: [ocCommand(scaleWords(scaling))],
   notes: [why],
 });

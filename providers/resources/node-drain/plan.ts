@@ -2,21 +2,23 @@
 import { type ReadyPods, planAwaitedPods, podsToMove } from "../../actions/drain/applications.ts";
 import { finishedPodsInTheWay, isEvictable } from "../../actions/drain/dry-run.ts";
 import type { ClusterNode, PodFacts } from "../../cluster/api/facts.ts";
-import { checkCommand, identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
-import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
+import { cordonCommand, uncordonCommand } from "../../cluster/commands.ts";
+import { checkCommand } from "../../cluster/haproxy/server-state.ts";
 import { controllersPod } from "../../cluster/paths.ts";
 import { leavingAs, leavingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { answeredBalancer, answeredCluster, nobodyLeaves } from "../../engine/model/planner.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { dropHostServers, hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
+import { dropHostServers } from "../../formats/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { evictionOf, planDeletion } from "./plan-eviction.ts";
 import { planNodeDrains } from "./plan-nodes.ts";
 
@@ -64,7 +66,7 @@ export const planDrain: Planner = (world, change) => {
 };
 
 function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change): Step[] {
-  const commands = [sh`oc adm cordon ${nodeNameOf(node, change)}`];
+  const commands = [cordonCommand(nodeNameOf(node, change))];
   const host = stayingMasters(change)[0] ?? "";
   return unschedulable ? [] : [{ do: "cordon", host, node, title: `make ${node} unschedulable`, commands }];
 }
@@ -144,7 +146,7 @@ function returnInWords(
 ): string[] {
   const names = Object.keys(hosts);
   return [
-    uncordon ? sh`#   oc adm uncordon ${nodeNameOf(node, change)}` : `#   ${node} stays unschedulable, as it is now`,
+    uncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable, as it is now`,
     ...Object.entries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
       if (entry.kind === "command")
         return [`#   ${balancer}: its pool stays without ${names.join(", ")}; only your own command can put that back`];
@@ -183,55 +185,4 @@ function rememberedServers(
     if (error instanceof Refusal) return error.message;
     throw error;
   }
-}
-
-/** Where a leaving host stands with the load balancers and the scheduler. */
-export interface NodeStanding {
-  /** Load balancers without a line of this host; those of the kind `command` always count as such. */
-  readonly out: readonly string[];
-  /** Load balancers that could not be asked. */
-  readonly unanswered: readonly string[];
-  readonly unschedulable: boolean;
-}
-
-/** As the hosts show it. */
-export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
-  const out: string[] = [];
-  const unanswered: string[] = [];
-  // most nodes never were in a pool
-  const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
-  for (const [balancer, { kind }] of Object.entries(balancers)) {
-    const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
-    if (lines === undefined) unanswered.push(balancer);
-    else if (lines === 0) out.push(balancer);
-  }
-  const cluster = isReachable(world.cluster) ? world.cluster.nodes : [];
-  return {
-    out,
-    unanswered,
-    unschedulable: cluster.some((candidate) => candidate.name === node && candidate.unschedulable),
-  };
-}
-
-/** The pool of a load balancer of the kind `command` cannot be read, and does not count. */
-export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
-  const { unschedulable, out } = nodeStanding(world, change, name);
-  return unschedulable || out.some((balancer) => balancer in world.balancers);
-}
-
-function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {
-  const facts = world.balancers[balancer];
-  if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
-  return unlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
-}
-
-/** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */
-export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStanding): string {
-  const text = [
-    ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
-    ...(unschedulable ? ["unschedulable"] : []),
-  ].join(" and ");
-  if (unanswered.length === 0) return text;
-  const unknown = `whether ${unanswered.join(", ")} has it could not be asked`;
-  return text === "" ? unknown : `${text} (${unknown})`;
 }

@@ -5,14 +5,14 @@
  * the other nodes are drained. Routers and the registry are scaled to the hosts that are left. delete forgets.
  */
 import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { countedNoun } from "../../engine/pages/layout.ts";
 import { type PartBrief, hostsInBrief } from "../../engine/pages/outline.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
 import { cordonNode } from "./apply-cordon.ts";
 import { scaleWorkload } from "./apply-nodes.ts";
@@ -34,7 +34,7 @@ export const nodeDrain = {
     "drain-node": { apply: drainNode, changes: "cluster" },
     scale: { apply: scaleWorkload, changes: "cluster" },
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition;
 
 const mostTurnsNamed = 4;
 

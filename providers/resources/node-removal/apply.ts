@@ -1,13 +1,14 @@
 /** The Node of a leaving host is deleted, and stays away. */
+import { noteHeartbeats } from "../../actions/collect-heartbeats.ts";
+import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { disableService, hostOfChange, ocAsAdmin, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { disableService, hostOfChange, queryNodes } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { withWorkBeside } from "../../remote/machine/concurrently.ts";
-import { noteHeartbeats } from "../retirement-report/verification/apply.ts";
 
 /** A host's Node must outlive its etcd member: a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {

@@ -1,4 +1,5 @@
 /** Plans the end of a leaving host as a node. */
+import { deleteNodeCommand, unitCommand } from "../../cluster/commands.ts";
 import type { ServiceFacts } from "../../cluster/host/facts.ts";
 import { leavingAs, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
@@ -6,7 +7,6 @@ import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { answeredCluster, leavingMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Planner } from "../../engine/model/world.ts";
-import { sh } from "../../formats/text/quote.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -29,7 +29,7 @@ export const planNodeRemoval: Planner = (world, change) =>
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
     const name = nodeNameOf(node, change);
     const host = stayingMasters(change)[0] ?? "";
-    const commands = [sh`oc delete node ${name}`];
+    const commands = [deleteNodeCommand(name)];
     return there
       ? [
           ...services,
@@ -47,7 +47,7 @@ export const planNodeRemoval: Planner = (world, change) =>
 
 function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {
   if (!active && !enabled) return [];
-  const commands = [sh`systemctl disable --now ${unit}.service`];
+  const commands = [unitCommand("disable --now", unit)];
   const notes = requiredBy.length > 0 && { notes: [`systemd stops ${requiredBy.join(", ")} with it`] };
   return [{ do: "stop-node-service", host, unit, title: `stop and disable ${unit}`, commands, ...notes }];
 }

@@ -2,7 +2,7 @@
  * The Node objects: a leaving host's node service is stopped and disabled, a leaving node's flanneld too; then its Node
  * is deleted, and proved to stay away. delete forgets.
  */
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
 import { deleteNode, stopNodeService } from "./apply.ts";
 import { planNodeRemoval } from "./plan.ts";
@@ -24,4 +24,4 @@ export const nodeRemoval = {
     "stop-node-service": { apply: stopNodeService, changes: "host" },
     "delete-node": { apply: deleteNode, changes: "cluster" },
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition;

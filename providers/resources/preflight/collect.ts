@@ -13,16 +13,10 @@ import {
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns, withRejoining, withStaying } from "../../engine/model/change-edits.ts";
 import { logInsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
-import type { RemovalPlan } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 
-export async function surveyHosts(
-  session: Session,
-  ledger: Ledger,
-  removals: readonly RemovalPlan[],
-  isFirstRun: boolean,
-): Promise<DecisionFacts> {
-  const { settings } = session;
+export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: boolean): Promise<DecisionFacts> {
+  const { settings, chain } = session;
   const arrivals = listOperations(ledger).filter(
     ({ operation }) => operation.direction === "in" && isUnfinished(operation),
   );
@@ -30,7 +24,7 @@ export async function surveyHosts(
   const joins = rejoinCandidates(ledger, settings);
   const deleted = deletedMasters(ledger, settings);
   const begun = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
-  const change = changeOf(withRetirements(withNothingOpen(ledger), { ...begun, ...deleted }), { settings, removals });
+  const change = changeOf(withRetirements(withNothingOpen(ledger), { ...begun, ...deleted }), chain.basis(settings));
 
   // the cluster is queried through the first master that answers, so those that may be out of it come last
   const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);

@@ -7,7 +7,6 @@ import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/
 import { decideLateReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
 import { shareRun } from "../../checks/shared-runs.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
 import type { Decision, DecisionFacts, Situation } from "../../engine/ledger/decision.ts";
 import { withRecordedEnds } from "../../engine/ledger/ends.ts";
@@ -27,6 +26,7 @@ import { withSeenNames } from "../../engine/model/host-names.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 

@@ -10,15 +10,21 @@ import { refuseDeclaredAgain } from "../../checks/list-of-masters/changed-list.t
 import { refuseEmptyMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseOtherReturn } from "../../checks/list-of-masters/returning-masters.ts";
 import { fieldOf, linesIn, withField } from "../../engine/ledger/ledger.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
-import { textListIn } from "../../engine/model/inputs.ts";
+import type { DecidesRun, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { surveyHosts } from "./collect.ts";
 import { decide } from "./decide.ts";
 import { judgeChange } from "./run-checks.ts";
+
+interface PreflightInputs {
+  readonly acknowledge: readonly string[];
+  readonly etcdHosts?: HostAddresses;
+  readonly withoutEtcd?: readonly string[];
+}
 
 export const preflight = {
   type: "Preflight",
@@ -50,10 +56,10 @@ export const preflight = {
     "profiles",
   ],
   plan: () => [],
-  decide: async (session, olds, stored, removals) => {
+  decide: async (session, olds, stored) => {
     const isFirstRun = !("masters" in olds);
-    const context = { run: session.set, isFirstRun, acknowledged: textListIn(olds["acknowledge"]) };
-    return decide(stored, await surveyHosts(session, stored, removals, isFirstRun), context);
+    const context = { run: session.set, isFirstRun, acknowledged: olds.acknowledge ?? [] };
+    return decide(stored, await surveyHosts(session, stored, isFirstRun), context);
   },
   judge: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
     const again = refuseDeclaredAgain(world, change, before, stored);
@@ -73,4 +79,4 @@ export const preflight = {
     return withRecordedDependents(identified, world, withLeavingNodes(change), resumedRetirements(stored));
   },
   notes: formerMemberNotes,
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<PreflightInputs> & DecidesRun<PreflightInputs>;

@@ -13,7 +13,7 @@ import { checkDrains, checkNodeServices } from "../../checks/drain.ts";
 import { checkJoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "../../checks/etcd/members.ts";
 import { checkQuorum } from "../../checks/etcd/quorum.ts";
-import { checkHostsFiles } from "../../checks/hosts-files.ts";
+import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
 import { checkAdoption, checkNodeNames } from "../../checks/list-of-masters/adopt-declared-masters.ts";
 import { checkListChange } from "../../checks/list-of-masters/changed-list.ts";
@@ -38,12 +38,13 @@ import {
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
 import { checkLeftovers, refuseAskingInVain } from "../../checks/who-still-asks-a-leaving-master.ts";
-import { type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
+import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type Judgement, type PreflightCheck, joinJudgements } from "../../engine/model/check-result.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
+import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { withoutDoubles } from "../../formats/text/refusal.ts";
 
 /** These have the leaving nodes among the hosts that leave. */
@@ -147,7 +148,7 @@ export function judgeChange(
 const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
   leavingHostNames(change).some((name) => {
     const facts = ifReachable(hosts[name]);
-    return facts?.disabledPods.includes("etcd.yaml") === true || facts?.etcdService?.enabled === false;
+    return facts?.disabledPods.includes(etcdPod.manifest) === true || facts?.etcdService?.enabled === false;
   }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../../backup/store/local-archive.ts";
-import { objectionToDestroying } from "../../checks/destroying-credentials.ts";
+import { objectionToDestroying, retiredAs } from "../../checks/destroying-credentials.ts";
 import { probeDestroyableFiles } from "../../cluster/credentials/collect.ts";
 import { destroyFilesScript, shredFileCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { HashedFile } from "../../cluster/credentials/facts.ts";
@@ -15,7 +15,6 @@ import type { Step } from "../../engine/model/step.ts";
 import { escapeControls, firstOfList, lastLines } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { readOwnMachineId } from "../../remote/machine/local-host.ts";
-import { retiredAs } from "./plan.ts";
 
 /** Different files that one command destroys. */
 const atOnce = 50;

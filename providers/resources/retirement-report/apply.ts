@@ -5,8 +5,9 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
 import { recordedDependents } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { type RetirementRecord, renderReport, retirementRecord } from "../../engine/pages/retirement-record.ts";
+import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { ownValue } from "../../formats/collections.ts";
+import { renderReport, retirementRecord } from "./record.ts";
 
 /** Never fails for the host: one that cannot be asked is reported as such. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {

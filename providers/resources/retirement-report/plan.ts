@@ -1,13 +1,16 @@
 /** Plans the report on each leaving host, and the destruction of its credentials if that is configured. */
-import { leftoverFindings, staysOtherwise } from "../../checks/leftovers/findings.ts";
+import { retiredAs } from "../../checks/destroying-credentials.ts";
+import { leftoverFindings } from "../../checks/leftovers/findings.ts";
 import { unsearchedPlaces } from "../../checks/leftovers/format.ts";
 import { plannedShredCommands } from "../../cluster/credentials/destroy-script.ts";
 import { type RetiredAs, destroyableCredentials } from "../../cluster/credentials/table.ts";
-import { isReachable } from "../../cluster/host/facts.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
-import { leavesAs, leavingAs, staysAs } from "../../engine/model/change-hosts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { leavingAs } from "../../engine/model/change-hosts.ts";
+import { staysOtherwise } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -57,18 +60,12 @@ export const planReport: Planner = (world, change) => {
   });
 };
 
-export function retiredAs(host: string, change: Change): RetiredAs {
-  if (leavesAs(host, change, "master")) return "master";
-  if (leavesAs(host, change, "node")) return "node";
-  return staysAs(host, change, "master") ? "staying master" : "etcd";
-}
-
 function destruction(host: string, change: Change): Step {
   const { directory, archive } = change.settings.backup;
   return {
     do: "destroy-credentials",
     host,
-    title: `destroy the credentials there that a verified archive in ${archive}/${host}/ here holds; ${directory}/${host}, /var/lib/etcd and ssh keys stay`,
+    title: `destroy the credentials there that a verified archive in ${archive}/${host}/ here holds; ${directory}/${host}, ${masterPaths.etcdHome} and ssh keys stay`,
     commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
     notes: ["only what is there then, only on the machine that left, and nothing on a network mount"],
   };

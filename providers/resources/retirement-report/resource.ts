@@ -5,11 +5,11 @@
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
 import { planEnd } from "../../engine/ledger/ends.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { retiringHosts } from "../../engine/model/change-hosts.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
+import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
-import type { RetirementRecord } from "../../engine/pages/retirement-record.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { reportRetirement } from "./apply.ts";
@@ -49,13 +49,12 @@ export const retirementReport = {
   },
   remember: (records, before, back = []) => ({
     report: {
-      ...filterKeys(
-        (before["report"] ?? {}) as Record<string, RetirementRecord>,
-        (name, { as }) => !back.includes(name) || as === "staying master",
-      ),
+      ...filterKeys(before.report ?? {}, (name, { as }) => !back.includes(name) || as === "staying master"),
       ...Object.fromEntries(
-        records.flatMap(({ step, record }) => (step.do === "report" ? [[step.host, record] as const] : [])),
+        records.flatMap(({ step, record }) =>
+          step.do === "report" ? [[step.host, record as RetirementRecord] as const] : [],
+        ),
       ),
     },
   }),
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<object, { report: Record<string, RetirementRecord> }>;

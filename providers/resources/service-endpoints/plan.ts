@@ -2,7 +2,6 @@
 import { leavingAs, stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { answeredCluster, nobodyLeaves } from "../../engine/model/planner.ts";
 import type { Planner } from "../../engine/model/world.ts";
-import { sh } from "../../formats/text/quote.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -27,7 +26,3 @@ export const planEndpoints: Planner = (world, change) => {
     },
   ];
 };
-
-/** How an API's address goes before the API does. */
-export const withdrawCommands = (address: string): string =>
-  sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;

@@ -2,10 +2,11 @@
  * The addresses of the `kubernetes` service (vendor's 5.2.1.3, step 6). Changes nothing: waits, bounded, until they are
  * those of the masters that stay.
  */
-import { isReachable } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
+import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { countedNoun } from "../../engine/pages/layout.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { awaitEndpoints } from "./apply.ts";
 import { planEndpoints } from "./plan.ts";
 
@@ -29,4 +30,4 @@ export const serviceEndpoints = {
       ports[port] === undefined ? [] : addresses.toSorted().map((address) => `${address}:${ports[port] ?? 0}`);
     return { endpoints: { https: at("https"), dns: at("dns") } };
   },
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "endpoints">>;

@@ -4,11 +4,12 @@
  */
 import { stopStaticPod } from "../../actions/static-pods/apply.ts";
 import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/plan.ts";
-import { ifReachable } from "../../cluster/host/facts.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { apiPod } from "../../cluster/paths.ts";
+import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { stepHostsInBrief } from "../../engine/pages/outline.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { ifReachable } from "../../formats/facts.ts";
 
 export const staticPods = {
   type: "StaticPods",
@@ -26,7 +27,7 @@ export const staticPods = {
       apply: stopStaticPod,
       unproved: leaseNotHandedOver,
       patience: 60,
-      changes: ({ manifest }) => (manifest === "apiserver.yaml" ? "host and cluster" : "host"),
+      changes: ({ manifest }) => (manifest === apiPod.manifest ? "host and cluster" : "host"),
     },
   },
   facts: (world, change) => ({
@@ -34,4 +35,4 @@ export const staticPods = {
       (ifReachable(world.hosts[name])?.pods ?? []).filter((file) => file.endsWith(".yaml")),
     ),
   }),
-} satisfies ResourceKind;
+} satisfies ResourceDefinition<object, { manifests: Record<string, string[]> }>;

@@ -11,6 +11,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import {
   type Given,
@@ -211,6 +212,7 @@ export class PlayedEtcd {
   context(): StepContext {
     const session = {
       run: "run",
+      chain: retirementChain,
       driver: sshDriver,
       forget: () => undefined,
       step: (work: () => Promise<unknown>) => work(),

@@ -14,7 +14,7 @@ import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { RemoteError, unknownOutcomes } from "../../../providers/remote/host/errors.ts";
-import { planBalancer } from "../../../providers/resources/load-balancer-pool/plan.ts";
+import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import { balancerParts, master, probed, removalPlanOf, withBalancer } from "../../support/world.ts";
 
 const lb1 = "lb-1.example.com";

@@ -10,7 +10,7 @@ import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { type Sandbox, inSandbox } from "../../../providers/backup/drill/apply-sandbox.ts";
-import { unpackScript } from "../../../providers/backup/drill/boot-scripts.ts";
+import { unpackScript } from "../../../providers/cluster/drill/boot-scripts.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { eventually } from "../../lab/stack.ts";
 import { processesWith } from "../../resources/etcd-snapshot/etcd.ts";

@@ -5,11 +5,11 @@ import {
   chooseEntries,
   compareFiles,
   differenceLine,
-  restartAdvice,
   restoreFileNames,
 } from "../../../providers/backup/restore/compare.ts";
 import { parseLook, putBackList } from "../../../providers/backup/restore/script.ts";
 import { archiveObjections } from "../../../providers/backup/restore/validate.ts";
+import { restartAdvice } from "../../../providers/cluster/archive/master-files.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { ifKnown } from "../../../providers/cluster/host/facts.ts";
+import { ifKnown } from "../../../providers/formats/facts.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { site } from "../../../simulator/model/install.ts";
 import { nodeLabels } from "../../../simulator/model/workloads.ts";

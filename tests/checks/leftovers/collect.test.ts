@@ -10,8 +10,9 @@ import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
-import type { RetirementRecord } from "../../../providers/engine/pages/retirement-record.ts";
+import type { RetirementRecord } from "../../../providers/engine/pages/follow-up.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
@@ -23,6 +24,7 @@ const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.examp
 
 /** Hosts that have no leftovers, unless the table says otherwise; an Error is thrown. */
 class AnsweringHosts extends Learning {
+  readonly chain = retirementChain;
   settings = changeWithout(4, [3]).settings;
   readonly run = "run";
   readonly connections = noConnections();

@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isLeftToPeople, leavingPatterns, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
+import { isLeftToPeople, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
 import { findingsInWords, unsearchedPlaces } from "../../../providers/checks/leftovers/format.ts";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import { linesNaming } from "../../../providers/cluster/host/patterns.ts";
 import type { ObjectMention } from "../../../providers/cluster/leftovers/cluster.ts";
 import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
@@ -14,7 +13,9 @@ import type { FileMention, HostLeftovers, Leftovers } from "../../../providers/c
 import { adviceFor, knownGlobs } from "../../../providers/cluster/leftovers/places.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingMasters } from "../../../providers/engine/model/change-hosts.ts";
+import { leavingPatterns } from "../../../providers/engine/model/search-patterns.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { judgeInTexts as judge } from "../../support/preflight.ts";

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type LastUp, currentIdentities, identitiesToKeep } from "../../../providers/checks/host-identities.ts";
 import { checkChangedHosts } from "../../../providers/checks/reaching-the-hosts/changed-hosts.ts";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import { noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { fieldOf } from "../../../providers/engine/ledger/ledger.ts";
 import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { inTexts, judgeInTexts as judge } from "../../support/preflight.ts";
 import {

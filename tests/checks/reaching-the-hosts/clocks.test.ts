@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { checkClocks, mostClockDifference } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
-import { type ClockDifference, clockDifference, isReachable } from "../../../providers/cluster/host/facts.ts";
+import { type ClockDifference, clockDifference } from "../../../providers/cluster/host/facts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { inTexts, judgeInTexts as judge } from "../../support/preflight.ts";
 import { changeWithout, master, mastersOf, removalPlanOf, withMaster } from "../../support/world.ts";
 

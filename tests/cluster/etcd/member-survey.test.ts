@@ -17,9 +17,9 @@ import {
   withHashes,
   withStatus,
 } from "../../../providers/cluster/etcd/member-survey.ts";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import { membersToSurvey, observedMembers } from "../../../providers/engine/model/members.ts";
 import { parseHashes } from "../../../providers/formats/etcd/etcdctl-output.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import {
   type Given,
   changeWithout,

@@ -6,15 +6,11 @@ import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
 import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import {
-  type BalancerProbe,
-  balancerProbe,
-  balancerProbeOptions,
-  portOfApi,
-} from "../../../providers/cluster/haproxy/probe.ts";
+import { type BalancerProbe, balancerProbe, portOfApi } from "../../../providers/cluster/haproxy/probe.ts";
 import { answerParts } from "../../../providers/cluster/host/framed-output.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import { balancerProbeOptions } from "../../../providers/engine/model/pools.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
 import { changeWithout, master } from "../../support/world.ts";

@@ -1,10 +1,10 @@
 /** Pools that lead to a master's API, and whom a restart of it would silence. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { apiLines, servedAlone } from "../../../providers/cluster/haproxy/server-state.ts";
+import { servedAlone } from "../../../providers/cluster/haproxy/server-state.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { sniNamesFor } from "../../../providers/formats/haproxy/binds.ts";
-import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { HaproxyConfig, apiLines } from "../../../providers/formats/haproxy/config.ts";
 import { dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 
 const [host, two, three] = [1, 2, 3].map((n): HostIdentity => ({

@@ -1,7 +1,7 @@
 /** A haproxy that binds the shared address of a keepalived pair: where it is asked, and what Preflight says. */
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import { askAtApiPort } from "../../../providers/cluster/haproxy/api-ports.ts";
+import { askAtApiPort } from "../../../providers/engine/model/api-ports.ts";
 import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { sharedAddressShell, standbyShell } from "../../../providers/cluster/haproxy/standby.ts";
 import { PlayedHost, shells } from "../../support/fake-host.ts";

@@ -4,7 +4,7 @@ import { symlinkSync } from "node:fs";
 import { after, it } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import type { CertificateList } from "../../../providers/cluster/host/certificates.ts";
-import type { Unknown } from "../../../providers/cluster/host/facts.ts";
+import type { Unknown } from "../../../providers/formats/facts.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
 import { PlayedHost } from "../../support/fake-host.ts";

@@ -5,12 +5,12 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import {
   type HostsFileFacts,
   hostsFileScript,
   parseHostsFileFacts,
 } from "../../../providers/cluster/host/hosts-file.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "hosts-file-")));
 after(() => rmSync(folder, { recursive: true }));

@@ -10,7 +10,6 @@ import { promisify } from "node:util";
 import fc from "fast-check";
 import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import {
   answerParts,
   answerPartsInOrder,
@@ -18,6 +17,7 @@ import {
   scriptInParts,
 } from "../../../providers/cluster/host/framed-output.ts";
 import { masterFacts, nodeFacts } from "../../../providers/cluster/master/facts.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import {
   type Given,
   authorityFactsAt,

@@ -4,10 +4,10 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import fc from "fast-check";
+import { probeProfile } from "../../../providers/backup/collect-compared-files.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
-import { probeProfile } from "../../../providers/checks/master-comparison/collect.ts";
 import { answerPartsInOrder, partUtf8 } from "../../../providers/cluster/host/framed-output.ts";
 import {
   type ProfileFacts,

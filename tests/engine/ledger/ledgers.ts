@@ -1,10 +1,10 @@
 /** Ledgers and decisions for tests that run a resource without Preflight. */
-import type { HostAddresses } from "../../../providers/cluster/host/facts.ts";
 import { withRetirements } from "../../../providers/engine/ledger/change.ts";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { type Ledger, emptyLedger, removalsOn } from "../../../providers/engine/ledger/ledger.ts";
-import type { Inputs } from "../../../providers/engine/lifecycle/resource-definition.ts";
+import type { Inputs } from "../../../providers/engine/model/inputs.ts";
 import { filterKeys } from "../../../providers/formats/collections.ts";
+import type { HostAddresses } from "../../../providers/formats/facts.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
 
 export const retiringLedger = (masters: HostAddresses): Ledger => withRetirements(emptyLedger, masters);

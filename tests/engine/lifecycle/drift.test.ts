@@ -1,9 +1,9 @@
 /** A refresh says what differs, and never sounds as if it had done a step. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { fileFromBytes } from "../../../providers/cluster/host/facts.ts";
 import { withRetired } from "../../../providers/engine/model/change-edits.ts";
 import { driftOfStep } from "../../../providers/engine/pages/steps.ts";
+import { fileFromBytes } from "../../../providers/formats/facts.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
 import {

@@ -4,6 +4,7 @@ import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access
 import { CachedLooks } from "../../../providers/engine/lifecycle/fact-cache.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 
 /** @param answer what a host prints; where it throws, the host cannot be asked */
 export function playedLooks(
@@ -29,6 +30,6 @@ export function playedLooks(
         }),
       }) as unknown as RemoteHost,
   };
-  const looks = new CachedLooks(access);
+  const looks = new CachedLooks(access, retirementChain.collectors);
   return { access, looks };
 }

@@ -4,16 +4,18 @@ import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
-import type { Inputs, ResourceKind } from "../../../providers/engine/lifecycle/resource-definition.ts";
+import type { ResourceKind, StoresFacts } from "../../../providers/engine/lifecycle/resource-definition.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { leavingHosts, retiredMasters, stayingAs } from "../../../providers/engine/model/change-hosts.ts";
-import { addressOfInput } from "../../../providers/engine/model/inputs.ts";
+import type { Inputs } from "../../../providers/engine/model/inputs.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { addressOfInput } from "../../../providers/formats/addresses.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
 import { Refusal, Unanswered } from "../../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { loadBalancerPool } from "../../../providers/resources/load-balancer-pool/resource.ts";
 import { withPlayedClock } from "../../support/fake-clock.ts";
 import { manualEnd, refusalsSaying } from "../../support/preflight.ts";
@@ -41,6 +43,7 @@ const wellMaster = probed(masterParts(0, 4));
 
 /** Hosts on which flanneld is still to be restarted; a restart takes the host off the list. */
 class PlayedHosts extends Learning {
+  readonly chain = retirementChain;
   readonly settings = changeWithout(4, [3]).settings;
   readonly run = "run";
   readonly date = "20261123";
@@ -203,10 +206,10 @@ describe("check", () => {
   it("what a kind carries goes into the inputs, and its plan is given it", async () => {
     const given: Inputs[] = [];
     const plan: ResourceKind["plan"] = (_world, _change, inputs) => {
-      given.push(inputs);
+      given.push({ ...inputs });
       return [];
     };
-    const carry: ResourceKind["carry"] = (world, change, news, olds) => ({
+    const carry: StoresFacts<Inputs>["carry"] = (world, change, news, olds) => ({
       lines: {
         masters: Object.keys(world.hosts).length,
         leaving: addressesOf(leavingHosts(change)),

@@ -5,6 +5,7 @@ import { type FreshPlan, reasonUndone } from "../../../providers/engine/lifecycl
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, Planner, World } from "../../../providers/engine/model/world.ts";
 import { planAuthority } from "../../../providers/resources/certificate-authority/plan.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import {
   master,
@@ -16,6 +17,8 @@ import {
   withMaster,
   worldAfter,
 } from "../../support/world.ts";
+
+const whyUndone = (step: Step, fresh: FreshPlan) => reasonUndone(step, fresh, retirementChain);
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 /** By node-1 of the controllers' lease, as after the leaving one gave it up. */
@@ -45,9 +48,9 @@ describe("every step of a removal", () => {
     for (const plan of planners(change))
       for (let step = plan(now, change)[0]; step !== undefined; step = plan(now, change)[0]) {
         kinds.add(step.do);
-        assert.equal(reasonUndone(step, seen(plan, now, change)), "the hosts show it undone", step.title);
+        assert.equal(whyUndone(step, seen(plan, now, change)), "the hosts show it undone", step.title);
         now = worldAfter(now, step);
-        assert.equal(reasonUndone(step, seen(plan, now, change)), undefined, step.title);
+        assert.equal(whyUndone(step, seen(plan, now, change)), undefined, step.title);
       }
     for (const does of [
       "balance",
@@ -64,7 +67,7 @@ describe("every step of a removal", () => {
     const { step, plan, world, change } = first("restart-master");
     const other: Step = { ...step, host: m0 };
     const due = plan(world, change).filter((step) => step.do !== "restart-master" || step.host === m1);
-    assert.equal(reasonUndone(other, { world, change, due }), undefined);
+    assert.equal(whyUndone(other, { world, change, due }), undefined);
   });
 });
 
@@ -76,16 +79,16 @@ describe("another master has come to lead the controllers since the plan was mad
     assert.deepEqual([step.host, ...restarts(world)], [m1, m1, m2, m0]);
     const moved = withCluster(worldAfter(world, step), { controllers: { "kube-scheduler": m2 } });
     assert.deepEqual(restarts(moved), [m0, m2]);
-    assert.equal(reasonUndone(step, seen(plan, moved, change)), undefined);
+    assert.equal(whyUndone(step, seen(plan, moved, change)), undefined);
     const last = plan(world, change).find((step) => step.do === "restart-master" && step.host === m2);
-    assert.equal(reasonUndone(last ?? assert.fail(), seen(plan, moved, change)), "the hosts show it undone");
+    assert.equal(whyUndone(last ?? assert.fail(), seen(plan, moved, change)), "the hosts show it undone");
   });
 });
 
 describe("what the plan takes for granted is asked besides", () => {
   const done = (does: Step["do"], spoil: (world: World) => World, number = 0): string | undefined => {
     const { step, plan, world, change } = first(does, number);
-    return reasonUndone(step, seen(plan, spoil(worldAfter(handed(world), step)), change));
+    return whyUndone(step, seen(plan, spoil(worldAfter(handed(world), step)), change));
   };
   const same = (world: World): World => world;
 
@@ -147,14 +150,14 @@ describe("what the plan takes for granted is asked besides", () => {
       `${m1}: it does not commit`,
     );
     const { step, plan, world, change } = first("remove-member");
-    assert.equal(reasonUndone(step, seen(plan, worldAfter(world, step), change)), undefined);
-    assert.match(reasonUndone(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
+    assert.equal(whyUndone(step, seen(plan, worldAfter(world, step), change)), undefined);
+    assert.match(whyUndone(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
   });
   it("a host that cannot be asked shows nothing", () => {
     const { step, world, change } = first("restart-master");
     const due: Step[] = [];
     assert.equal(
-      reasonUndone(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
+      whyUndone(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
       "it cannot be asked",
     );
   });

@@ -11,9 +11,10 @@ import { labHosts } from "../../../lab/cluster.ts";
 import { stackConfig } from "../../../lab/stack.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { engineProvider } from "../../../providers/engine/lifecycle/provider.ts";
-import type { Inputs } from "../../../providers/engine/lifecycle/resource-definition.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
+import type { Inputs } from "../../../providers/engine/model/inputs.ts";
 import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 
 interface Resource {
   readonly urn: string;
@@ -55,7 +56,7 @@ for (const commit of ["3785390", "ede7d90"])
   describe(`a state of ${commit}`, () => {
     const stored = storedBy(commit);
     // these are not in those states: the first `up` creates them
-    const declared = declaredResources(settingsAt(stored)).filter(
+    const declared = declaredResources(retirementChain, settingsAt(stored)).filter(
       ({ kind }) => !["Controllers", "MasterReturn"].includes(kind.type),
     );
     it("has these resources and no others", () => assert.equal(stored.length, declared.length));

@@ -19,7 +19,7 @@ import { asMasters, asNodes } from "../../../providers/formats/roles.ts";
 import { checkSettings, declaredHosts } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
-import { removalPlansFor } from "../../../providers/resources/chain.ts";
+import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
 import { judgeInTexts as judge } from "../../support/preflight.ts";
 import {
@@ -71,10 +71,10 @@ class PlayedSession {
     });
     const { [m3]: address = "", ...survivors } = four;
     this.change = withLeaving(
-      withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings, survivors)),
+      withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings, survivors)),
       asMasters({ [m3]: address }),
     );
-    this.session = new Session(settings, sshDriver);
+    this.session = new Session(retirementChain, settings, sshDriver);
     this.session.host = (name, address) =>
       ({ name, address, ask: () => this.#answer(name), hold: () => this.#hold(name) }) as unknown as RemoteHost;
   }
@@ -308,7 +308,11 @@ describe("the permit to change something", () => {
       .map((line) => JSON.parse(line) as RecordEntry);
   /** The locks that were asked for, with what the transcript held then. */
   const permitted = (line = "locked") => {
-    const session = new Session(checkSettings({ ...settingsWith(four), backup: { archive } }), sshDriver);
+    const session = new Session(
+      retirementChain,
+      checkSettings({ ...settingsWith(four), backup: { archive } }),
+      sshDriver,
+    );
     const asked: string[] = [];
     const hold = () => {
       asked.push(readFileSync(transcript, "utf8"));

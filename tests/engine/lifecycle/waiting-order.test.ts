@@ -2,16 +2,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import {
-  declaredResources,
-  requireWholeRun,
-  waitingOrder,
-} from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { requireWholeRun } from "../../../providers/engine/lifecycle/approval.ts";
+import { declaredResources, waitingOrder } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { balancerTurns } from "../../../providers/engine/model/balancer-order.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
 import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";
 
 type BalancerSort = "reloads" | "restarts" | "command";
@@ -48,27 +46,30 @@ describe("the turns of load balancers", () => {
 
 describe("who waits for whom", () => {
   it("the snapshot goes beside the backup, the controllers beside the load balancers", () =>
-    assert.deepEqual([...waitingOrder(settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10), [
-      ["Preflight", []],
-      ["MasterBackup", ["Preflight"]],
-      ["EtcdSnapshot", ["Preflight"]],
-      ["CertificateAuthority", ["MasterBackup", "EtcdSnapshot"]],
-      ["Controllers", ["CertificateAuthority"]],
-      [poolLabel(0), ["CertificateAuthority"]],
-      [poolLabel(1), [poolLabel(0)]],
-      [poolLabel(2), [poolLabel(0)]],
-      ["NodeDrain", ["Controllers", poolLabel(1), poolLabel(2)]],
-      ["StaticPods", ["NodeDrain"]],
-    ]));
+    assert.deepEqual(
+      [...waitingOrder(retirementChain, settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10),
+      [
+        ["Preflight", []],
+        ["MasterBackup", ["Preflight"]],
+        ["EtcdSnapshot", ["Preflight"]],
+        ["CertificateAuthority", ["MasterBackup", "EtcdSnapshot"]],
+        ["Controllers", ["CertificateAuthority"]],
+        [poolLabel(0), ["CertificateAuthority"]],
+        [poolLabel(1), [poolLabel(0)]],
+        [poolLabel(2), [poolLabel(0)]],
+        ["NodeDrain", ["Controllers", poolLabel(1), poolLabel(2)]],
+        ["StaticPods", ["NodeDrain"]],
+      ],
+    ));
 
   it("without load balancers, the drain waits for the controllers", () =>
-    assert.deepEqual(waitingOrder(settingsWithBalancers([])).get("NodeDrain"), ["Controllers"]));
+    assert.deepEqual(waitingOrder(retirementChain, settingsWithBalancers([])).get("NodeDrain"), ["Controllers"]));
 
   it("with any load balancers: nothing is changed before both backups, and from the drain on each waits for all", () => {
     const sort = fc.constantFrom<BalancerSort>("reloads", "restarts", "command");
     fc.assert(
       fc.property(fc.array(sort, { maxLength: 6 }), (sorts) => {
-        const order = waitingOrder(settingsWithBalancers(sorts));
+        const order = waitingOrder(retirementChain, settingsWithBalancers(sorts));
         const labels = [...order.keys()];
         const drain = labels.indexOf("NodeDrain");
         assert.ok(labels.indexOf("EtcdMembership") > drain);
@@ -89,7 +90,12 @@ describe("a run that has to be whole", () => {
   const backedUp = ["Preflight", "MasterBackup", "EtcdSnapshot", "CertificateAuthority"];
   const check = (label: string, checked: readonly string[]): void =>
     requireWholeRun(
-      { settings, pages: { log: { hasEngine: true } }, learnt: { checked } } as unknown as Session,
+      {
+        chain: retirementChain,
+        settings,
+        pages: { log: { hasEngine: true } },
+        learnt: { checked },
+      } as unknown as Session,
       label,
     );
 
@@ -114,7 +120,7 @@ describe("a run that has to be whole", () => {
 
 it("the plan, its details and its hash are the same in whichever order the resources were checked", async () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const resources = declaredResources(change.settings).map(({ kind, inputs }) => ({
+  const resources = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({
     kind,
     label: resourceLabel(kind, inputs),
     steps: kind.plan(world, change, inputs),
@@ -130,7 +136,7 @@ it("the plan, its details and its hash are the same in whichever order the resou
       for (const { title } of steps) pages.detail(label, title);
     }
     assert.equal(
-      await pages.showPlan(world, change, mastersOf(4), [...waitingOrder(change.settings).keys()]),
+      await pages.showPlan(world, change, mastersOf(4), [...waitingOrder(retirementChain, change.settings).keys()]),
       undefined,
     );
     return shown;

@@ -9,7 +9,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { checkSettings, declaredHosts } from "../../../providers/formats/settings.ts";
-import { removalPlansFor } from "../../../providers/resources/chain.ts";
+import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planSnapshot } from "../../../providers/resources/etcd-snapshot/plan.ts";
 import {
   type EtcdHosts,
@@ -37,7 +37,7 @@ function seen(places: EtcdHosts, leaving: readonly number[], acknowledge: readon
   });
   const world = worldWithEtcdOn(places, leaving, declared);
   const change: Change = withLeaving(
-    withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings, pick(true))),
+    withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings, pick(true))),
     asMasters(pick(false)),
   );
   return { world, change: withSeenNames(world, change) };
@@ -51,7 +51,7 @@ const refusalsTold = (world: World, change: Change, before?: Record<string, stri
 /** Every step of the chain, each on what the hosts show after the one before. */
 function carriedOut(world: World, change: Change): { steps: (readonly [string, Step])[]; then: World } {
   let then = world;
-  const steps = declaredResources(change.settings).flatMap(({ kind, inputs }) =>
+  const steps = declaredResources(retirementChain, change.settings).flatMap(({ kind, inputs }) =>
     kind.plan(then, change, inputs).map((step) => {
       then = worldAfter(then, step);
       return [kind.type, step] as const;

@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { type HostAddresses, isReachable } from "../../../providers/cluster/host/facts.ts";
 import { inventoryFiles } from "../../../providers/cluster/inventory/facts.ts";
 import { type MasterFacts, masterFacts } from "../../../providers/cluster/master/facts.ts";
 import { withHostNames, withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { type HostNames, hostNamesOf, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { withDeclaredNames, withSeenNames } from "../../../providers/engine/model/host-names.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
 import { type ClusterHost, asMasters } from "../../../providers/formats/roles.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
@@ -53,7 +53,7 @@ interface NamesOfHosts {
 /** A healthy cluster of these names, as the hosts show themselves. */
 function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
   const { declared, node, hostname = master, line = master } = names;
-  const { settings, removals } = removalPlanOf(count, []).change;
+  const { settings, removals, planners } = removalPlanOf(count, []).change;
   const hosts = (some: readonly number[]): HostAddresses =>
     Object.fromEntries(some.map((n) => [declared(n), masterAddress(n)]));
   const staying = hosts(all.filter((n) => !leaving.includes(n)));
@@ -75,7 +75,7 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<st
   const change: Change = withHostNames(
     withLeaving(
       withStaying(
-        { hosts: {}, settings: { ...settings, ...checkSettings(settingsWith(staying)) }, removals },
+        { hosts: {}, settings: { ...settings, ...checkSettings(settingsWith(staying)) }, removals, planners },
         asMasters(staying),
       ),
       asMasters(hosts(leaving)),

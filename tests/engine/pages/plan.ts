@@ -3,12 +3,13 @@ import { declaredResources } from "../../../providers/engine/lifecycle/declared-
 import { leavingHostNames } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { Plan } from "../../../providers/engine/pages/outline.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { judgeInTexts as judge } from "../../support/preflight.ts";
 
 /** As the checks of all resources find it. */
 export function planOf(world: World, change: Change, before: Plan["before"], more: Partial<Plan> = {}): Plan {
   const { notes, routine = [], left = [] } = judge(world, change, before);
-  const parts = declaredResources(change.settings).map(({ kind, inputs }) => ({
+  const parts = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({
     type: kind.type,
     beside: kind.beside,
     steps:

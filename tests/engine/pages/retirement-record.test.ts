@@ -4,7 +4,11 @@ import { describe, it } from "node:test";
 import type { CredentialFacts, FoundCredential } from "../../../providers/cluster/credentials/facts.ts";
 import { credentialTable } from "../../../providers/cluster/credentials/table.ts";
 import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
-import { type RetiredHost, renderReport, retirementRecord } from "../../../providers/engine/pages/retirement-record.ts";
+import {
+  type RetiredHost,
+  renderReport,
+  retirementRecord,
+} from "../../../providers/resources/retirement-report/record.ts";
 
 const name = "master-3.example.com";
 const table = credentialTable(name, "/backup/");

@@ -1,7 +1,7 @@
 /** The lines of haproxy's files are read once, however many ask for them. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { disableHostServers, dropHostServers, serverEntries } from "../../../providers/formats/haproxy/edit.ts";
 import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { Session } from "node:inspector";
 import { describe, it } from "node:test";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import { inventoryFacts, withGitFacts } from "../../../providers/cluster/inventory/facts.ts";
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { inventoryGroups } from "../../../providers/formats/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";

@@ -16,7 +16,7 @@ import { type TestContext, after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { deafPort } from "../../../lab/ports.ts";
-import { probeMachine } from "../../../providers/cluster/host/collect-machine.ts";
+import { probeMachine } from "../../../providers/cluster/host/collect.ts";
 import type { LogInSettings } from "../../../providers/formats/settings.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { atScriptEnd } from "../../../providers/formats/text/signals.ts";

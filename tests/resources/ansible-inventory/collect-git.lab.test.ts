@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
+import { askGit, readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
 import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../../providers/cluster/inventory/facts.ts";
 import { commitScript } from "../../../providers/cluster/inventory/git.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -16,14 +17,14 @@ import {
   withStaying,
 } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import { missingMasters } from "../../../providers/engine/model/inventory.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { addressesOf, asNodes } from "../../../providers/formats/roles.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askGit, askWorkTree, readKeptCopies } from "../../../providers/resources/ansible-inventory/collect-git.ts";
-import { missingMasters } from "../../../providers/resources/ansible-inventory/plan-return.ts";
+import { askWorkTree } from "../../../providers/resources/ansible-inventory/collect-git.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { inventoryText, master, removalPlanOf } from "../../support/world.ts";

@@ -18,7 +18,6 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { fileFromBytes } from "../../../providers/cluster/host/facts.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import {
   type InventoryFacts,
@@ -33,6 +32,7 @@ import { withLeaving, withStaying } from "../../../providers/engine/model/change
 import { leavingHosts, stayingAs, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
+import { fileFromBytes } from "../../../providers/formats/facts.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { messageOf } from "../../../providers/formats/text/refusal.ts";

@@ -1,9 +1,9 @@
-import type { HostAddresses } from "../../../providers/cluster/host/facts.ts";
 import type { InventoryFacts } from "../../../providers/cluster/inventory/facts.ts";
 import { withLeaving, withNodesLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { filterKeys } from "../../../providers/formats/collections.ts";
+import type { HostAddresses } from "../../../providers/formats/facts.ts";
 import { asMembers, asNodes } from "../../../providers/formats/roles.ts";
 import { inventoryOfFile, removalPlanOf } from "../../support/world.ts";
 

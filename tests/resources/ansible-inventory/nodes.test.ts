@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkInventory } from "../../../providers/checks/inventory.ts";
-import type { HostAddresses } from "../../../providers/cluster/host/facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import type { HostAddresses } from "../../../providers/formats/facts.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { largeInventory } from "../../formats/inventory/large.ts";
 import { effort } from "../../support/effort.ts";

@@ -1,11 +1,11 @@
 /** Removals and returns in one plan, and `[etcd]` for a master that comes back. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AnsibleAnswer } from "../../../providers/cluster/inventory/ansible-check.ts";
+import type { AnsibleAnswer, AnsibleCheck } from "../../../providers/cluster/inventory/ansible-check.ts";
 import type { InventoryFileFacts } from "../../../providers/cluster/inventory/facts.ts";
-import type { AnsibleCheck } from "../../../providers/engine/lifecycle/probes.ts";
 import { withReturning, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import { missingMasters } from "../../../providers/engine/model/inventory.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { editsOfStep } from "../../../providers/engine/pages/steps.ts";
@@ -14,7 +14,7 @@ import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import type { Role } from "../../../providers/formats/roles.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
-import { missingMasters, planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
+import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { fileFactsOf, master, masterAddress, removalPlanOf, sha256OfText, worldAfter } from "../../support/world.ts";

@@ -20,6 +20,7 @@ import { dirname, join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
+import { readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
 import {
   type InventoryFacts,
   inventoryFacts,
@@ -28,6 +29,7 @@ import {
 } from "../../../providers/cluster/inventory/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { missingMasters } from "../../../providers/engine/model/inventory.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
@@ -35,8 +37,7 @@ import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
-import { askWorkTree, readKeptCopies } from "../../../providers/resources/ansible-inventory/collect-git.ts";
-import { missingMasters } from "../../../providers/resources/ansible-inventory/plan-return.ts";
+import { askWorkTree } from "../../../providers/resources/ansible-inventory/collect-git.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { judgeInTexts as judge } from "../../support/preflight.ts";

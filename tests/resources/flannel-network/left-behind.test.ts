@@ -8,14 +8,15 @@ import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { nodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
-import type { Inputs } from "../../../providers/engine/lifecycle/resource-definition.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import type { Inputs } from "../../../providers/engine/model/inputs.ts";
 import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
+import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
 import { flannelNetwork } from "../../../providers/resources/flannel-network/resource.ts";
 import { decisionToRetire } from "../../engine/ledger/ledgers.ts";
@@ -40,6 +41,7 @@ const path = "/etc/sysconfig/flanneld";
 
 /** Hosts in a world of facts. */
 class FlannelHosts {
+  readonly chain = retirementChain;
   readonly nodes: Record<string, string>;
   readonly settings;
   readonly run = "run";
@@ -126,7 +128,7 @@ class FlannelHosts {
     this.world = { ...this.world, nodes: { ...this.world.nodes, [name]: { ...facts, flanneld } } };
   }
   #write(name: string): void {
-    const declared = withStaying({ hosts: {}, settings: this.settings, removals: [] }, asMasters(three));
+    const declared = withStaying({ hosts: {}, ...changeBasis(this.settings), removals: [] }, asMasters(three));
     const change = withLeaving(declared, asMasters({ [m3]: four[m3] ?? "" }));
     const edit = planFlannel(this.world, change).find((step) => step.do === "edit" && step.host === name);
     this.world = worldAfter(this.world, edit ?? assert.fail(`${name} has nothing to edit`));

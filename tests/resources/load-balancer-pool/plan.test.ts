@@ -4,32 +4,30 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { describeTakeOut } from "../../../providers/actions/pools/plan-out-of-service.ts";
+import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import type { BalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import {
-  apiLines,
   checkCommand,
-  identityAtBalancer,
   isServerUp,
   peersOf,
   runtimeCommand,
   serviceEdits,
   switchableLines,
 } from "../../../providers/cluster/haproxy/server-state.ts";
-import { type FileFacts, isReachable } from "../../../providers/cluster/host/facts.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { identityAtBalancer, isOutOfPool } from "../../../providers/engine/model/pools.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
-import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { type FileFacts, isReachable } from "../../../providers/formats/facts.ts";
+import { HaproxyConfig, apiLines } from "../../../providers/formats/haproxy/config.ts";
 import type { KnownLines } from "../../../providers/formats/haproxy/remembered-lines.ts";
 import { isServing } from "../../../providers/formats/haproxy/stats.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import {
-  describeTakeOut,
-  isOutOfPool,
-  planBalancer,
   rememberedLines,
   unrestorableLines,
-} from "../../../providers/resources/load-balancer-pool/plan.ts";
+} from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
 import {
   changeWithout,

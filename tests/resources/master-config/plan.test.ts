@@ -4,8 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { mastersOutOfPools } from "../../../providers/engine/model/pools.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
-import { mastersOutOfPools, planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
 import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
 import { master, removalPlanOf, unreachable, withBalancer, withCluster } from "../../support/world.ts";
 

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
+import { keptTexts, keptTextsProbe } from "../../../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { undoByCopy } from "../../../providers/engine/model/joining.ts";
-import { keptTexts, keptTextsProbe } from "../../../providers/resources/master-return/collect.ts";
 
 test("copies that name the host are read once each, the newest text first, beside the file that a link leads to", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "kept texts-"));

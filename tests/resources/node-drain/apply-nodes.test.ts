@@ -12,6 +12,7 @@ import { filterKeys } from "../../../providers/formats/collections.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
 import { workerAddresses, worldWithWorkers } from "../../support/nodes-world.ts";
@@ -77,6 +78,7 @@ class PlayedNodes {
       ...(await this.answer(script, options)),
     });
     const session = {
+      chain: retirementChain,
       permit: () => Promise.resolve(),
       interruption: { require: nothing },
       step: (work: () => Promise<unknown>) => work(),

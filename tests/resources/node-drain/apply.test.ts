@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
+import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { masterFacts } from "../../../providers/cluster/master/facts.ts";
@@ -15,7 +16,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
-import { planBalancer, rememberedLines } from "../../../providers/resources/load-balancer-pool/plan.ts";
+import { rememberedLines } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { cordonNode } from "../../../providers/resources/node-drain/apply-cordon.ts";
 import { deleteFinishedPods, drainNode } from "../../../providers/resources/node-drain/apply.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { podsLeftInWords, rehearseDrain } from "../../../providers/actions/drain/dry-run.ts";
+import { nodeStanding, nodeStandingInWords } from "../../../providers/actions/drain/node-status.ts";
 import { planBalancerReturn } from "../../../providers/actions/pools/plan-put-back.ts";
 import type { Budget, BudgetFacts, PodLabels } from "../../../providers/cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../../providers/cluster/api/facts.ts";
@@ -12,8 +13,8 @@ import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
-import { rememberedLines } from "../../../providers/resources/load-balancer-pool/plan.ts";
-import { nodeStanding, nodeStandingInWords, planDrain } from "../../../providers/resources/node-drain/plan.ts";
+import { rememberedLines } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
+import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { judgeInTexts as judge } from "../../support/preflight.ts";
 import {
   haproxyText,

@@ -9,14 +9,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { isReachable } from "../../../providers/cluster/host/facts.ts";
 import { keptFacts, keptProbe } from "../../../providers/cluster/host/kept-copies.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { removalPlansFor } from "../../../providers/resources/chain.ts";
+import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { decisionToRetire, retirementsIn } from "../../engine/ledger/ledgers.ts";
@@ -101,7 +101,7 @@ class FakeCluster {
 
   constructor() {
     const settings = checkSettings({ ...settingsWith(three), nodes: {}, inventory: { path: inventoryPath } });
-    this.session = new Session(settings, sshDriver);
+    this.session = new Session(retirementChain, settings, sshDriver);
     this.session.host = (name, address) =>
       ({ name, address, ask: (script: string) => this.#answer(name, address, script) }) as unknown as RemoteHost;
   }
@@ -223,10 +223,7 @@ describe("the resources after it", () => {
     const facts = (
       await cluster.session.look(
         withLeaving(
-          withStaying(
-            { hosts: {}, settings: cluster.session.settings, removals: removalPlansFor(cluster.session.settings) },
-            asMasters(three),
-          ),
+          withStaying({ hosts: {}, ...changeBasis(cluster.session.settings) }, asMasters(three)),
           asMasters({ [m3]: masterAddress(3) }),
         ),
       )

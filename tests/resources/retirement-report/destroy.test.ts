@@ -22,12 +22,13 @@ import { objectionToDestroying } from "../../../providers/checks/destroying-cred
 import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
 import { hashedFiles, hashedFilesScript } from "../../../providers/cluster/credentials/facts.ts";
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
-import { ifReachable, isReachable } from "../../../providers/cluster/host/facts.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
+import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
@@ -55,7 +56,7 @@ const change: Change = {
   settings: { ...before.change.settings, credentials: "destroy" },
 };
 /** As the chain leaves the hosts. */
-const retiredChange = declaredResources(change.settings)
+const retiredChange = declaredResources(retirementChain, change.settings)
   .filter(({ kind }) => kind.always !== true)
   .reduce((world, { kind, inputs }) => kind.plan(world, change, inputs).reduce(worldAfter, world), before.world);
 const facts = retiredChange.hosts[name];
@@ -382,7 +383,8 @@ describe("the plan", () => {
     assert.equal(line(change), "Nodes and controllers; who still names master-3; credentials there are destroyed");
   });
   it("the key is no input of any resource: setting it changes none by itself", () => {
-    const inputs = (settings: Change["settings"]) => declaredResources(settings).map((declared) => declared.inputs);
+    const inputs = (settings: Change["settings"]) =>
+      declaredResources(retirementChain, settings).map((declared) => declared.inputs);
     assert.deepEqual(inputs(change.settings), inputs(keeps.settings));
   });
 });

@@ -1,12 +1,13 @@
 /** How an API's address is taken out of the `kubernetes` service, and through whom: etcd may run elsewhere. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { withdrawEndpoint } from "../../../providers/actions/apply-withdraw-endpoint.ts";
+import { endpointScript } from "../../../providers/cluster/api/endpoint-scripts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
-import { endpointScript, withdrawEndpoint } from "../../../providers/resources/service-endpoints/apply.ts";
 import { PlayedHost, shells } from "../../support/fake-host.ts";
 import { master, removalPlanOf } from "../../support/world.ts";
 

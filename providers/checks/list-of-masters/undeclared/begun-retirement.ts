@@ -1,21 +1,22 @@
 /** Has the retirement of an undeclared master begun? Only signs count that maintenance cannot explain. */
 import type { ClusterNode } from "../../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
-import { apiLines, identityAtBalancer } from "../../../cluster/haproxy/server-state.ts";
-import { isReachable } from "../../../cluster/host/facts.ts";
 import type { KeptFile } from "../../../cluster/host/kept-copies.ts";
 import { type MasterFacts, isManifestDisabled } from "../../../cluster/master/facts.ts";
+import { apiPod, etcdPod } from "../../../cluster/paths.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
+import { identityAtBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress, mayBeSameHost } from "../../../formats/addresses.ts";
-import { HaproxyConfig } from "../../../formats/haproxy/config.ts";
+import { isReachable } from "../../../formats/facts.ts";
+import { HaproxyConfig, apiLines } from "../../../formats/haproxy/config.ts";
 import { serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
 import { unlessRefused } from "../../../formats/text/refusal.ts";
 import type { UndeclaredHost } from "./hosts.ts";
 
 /** Its API's manifest lies in `disabled/`: the first thing on the host itself that a retirement does. */
-export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, "apiserver.yaml");
+export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, apiPod.manifest);
 
 /** The haproxies whose API pool lacks this host's server line. */
 export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
@@ -59,7 +60,7 @@ export const nodeOf = ({ name }: UndeclaredHost, world: World): ClusterNode | un
 
 /** etcd has no member of it, and had one: masters without etcd exist. */
 export const hasLostMember = ({ sightings }: UndeclaredHost, host: MasterFacts): boolean =>
-  !sightings.some(({ place }) => place === "member") && (host.etcdData || host.disabledPods.includes("etcd.yaml"));
+  !sightings.some(({ place }) => place === "member") && (host.etcdData || host.disabledPods.includes(etcdPod.manifest));
 
 /**
  * A run of ours took it out of a pool, or its API is disabled and it is missing from another place too. A cordoned

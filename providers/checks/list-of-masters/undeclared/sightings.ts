@@ -1,14 +1,15 @@
 /** Finds every place in the cluster that names an undeclared host, by name or by address. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
-import { apiLines, identityAtBalancer } from "../../../cluster/haproxy/server-state.ts";
-import { type HostAddresses, isReachable } from "../../../cluster/host/facts.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
 import { hostsOfStayingMembers, identityOf } from "../../../engine/model/identity.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
+import { identityAtBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral } from "../../../formats/addresses.ts";
 import { hostAndPort, initialCluster } from "../../../formats/etcd/conf.ts";
+import { type HostAddresses, isReachable } from "../../../formats/facts.ts";
+import { apiLines } from "../../../formats/haproxy/config.ts";
 import { serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
 import type { Inventories } from "../../../formats/inventory/files.ts";

@@ -5,18 +5,18 @@
  * - it cannot be reached: the administrator decides, by `host-gone:<name>`
  * - it is being added, or cannot be identified: refused, or left alone if nothing of it runs
  */
-import { type HostAddresses, isReachable } from "../../../cluster/host/facts.ts";
 import { masterPaths } from "../../../cluster/paths.ts";
 import { returningMasters, stayingAs } from "../../../engine/model/change-hosts.ts";
 import { balancerWarning } from "../../../engine/model/declared-hosts.ts";
+import { missingMasters } from "../../../engine/model/inventory.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress } from "../../../formats/addresses.ts";
+import { type HostAddresses, isReachable } from "../../../formats/facts.ts";
 import { isAddress, isHostName } from "../../../formats/settings.ts";
 import { escapeControls } from "../../../formats/text/quote.ts";
 import type { RefusalCode } from "../../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
-import { missingMasters } from "../../../resources/ansible-inventory/plan-return.ts";
 import {
   copiesOfTakenOut,
   hasLostMember,

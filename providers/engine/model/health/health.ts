@@ -4,10 +4,11 @@
  */
 import type { ClusterFacts } from "../../../cluster/api/facts.ts";
 import { sdnNamespace } from "../../../cluster/api/sdn.ts";
-import { ifReachable, isReachable } from "../../../cluster/host/facts.ts";
+import { masterLogsCommand } from "../../../cluster/commands.ts";
 import { type MasterFacts, hasRunningControllers, isManifestDisabled } from "../../../cluster/master/facts.ts";
-import { controllersPod, masterPaths } from "../../../cluster/paths.ts";
+import { apiPod, controllersPod, masterPaths } from "../../../cluster/paths.ts";
 import { addressMatcher } from "../../../formats/addresses.ts";
+import { ifReachable, isReachable } from "../../../formats/facts.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { stayingMasters } from "../change-hosts.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../identity.ts";
@@ -51,11 +52,11 @@ const howToEnable = (manifest: string): string =>
   `move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
 
 const apiFault = ({ master, facts }: Subject): PartFault =>
-  isManifestDisabled(facts, "apiserver.yaml")
-    ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${howToEnable("apiserver.yaml")}` }
+  isManifestDisabled(facts, apiPod.manifest)
+    ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${howToEnable(apiPod.manifest)}` }
     : {
         problem: `the API of ${master} is not ready (${facts.readiness.seen})`,
-        fix: "see `master-logs api api` on that host",
+        fix: seeLogs("api"),
       };
 
 function controllersFault({ master, facts }: Subject): PartFault {
@@ -63,7 +64,7 @@ function controllersFault({ master, facts }: Subject): PartFault {
   if (isManifestDisabled(facts, manifest))
     return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${howToEnable(manifest)}` };
   const fix = facts.pods.includes(manifest)
-    ? "see `master-logs controllers controllers` on that host"
+    ? seeLogs("controllers")
     : `copy ${masterPaths.pods}/${manifest} from another master`;
   return { problem: `the controllers of ${master} are not running`, fix };
 }
@@ -73,7 +74,7 @@ function memberFaults({ master, facts, world, change }: Subject): PartFault[] {
   if (hasMember(master, world, change) === false)
     return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/etcd.md)" }];
   if (facts.etcd?.healthy === true) return [];
-  const fix = "see `master-logs etcd etcd` on that host, and docs/etcd.md";
+  const fix = `${seeLogs("etcd")}, and docs/etcd.md`;
   return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
 }
 
@@ -131,3 +132,5 @@ export function cordonedMasters({ cluster }: World, change: Change): string[] {
   );
   return stayingMasters(change).filter((name) => cordoned.has(name));
 }
+
+const seeLogs = (pod: "api" | "controllers" | "etcd"): string => `see \`${masterLogsCommand(pod)}\` on that host`;

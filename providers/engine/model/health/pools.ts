@@ -1,19 +1,13 @@
 /** Whether a master's API is UP in every pool of every haproxy. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
-import {
-  apiLines,
-  backendOf,
-  identityAtBalancer,
-  isMaintained,
-  isRowOf,
-  isServerUp,
-  runtimeCommand,
-} from "../../../cluster/haproxy/server-state.ts";
-import { isReachable } from "../../../cluster/host/facts.ts";
+import { backendOf, isMaintained, isRowOf, isServerUp, runtimeCommand } from "../../../cluster/haproxy/server-state.ts";
 import { groupBy } from "../../../formats/collections.ts";
+import { isReachable } from "../../../formats/facts.ts";
+import { apiLines } from "../../../formats/haproxy/config.ts";
 import type { FileEntry } from "../../../formats/haproxy/edit.ts";
 import { unlessRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
+import { identityAtBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
 import type { PartFault } from "./fault.ts";
 

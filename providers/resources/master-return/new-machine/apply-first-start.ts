@@ -15,7 +15,7 @@ import {
   reloadUnitsCommand,
   restartNetworkManagerCommand,
   secondaryPorts,
-} from "./first-start.ts";
+} from "../../../cluster/master/first-start.ts";
 
 export async function prepareFirstStart(context: StepContext, name: string, first: FirstStart): Promise<void> {
   const host = hostOfChange(context, name);

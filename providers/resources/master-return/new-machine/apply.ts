@@ -3,21 +3,21 @@ import { posix } from "node:path";
 import { removeMember } from "../../../actions/etcd/apply.ts";
 import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
 import { differencesOn } from "../../../backup/new-machine/collect.ts";
-import { entriesToRestore, hasApiManifest, manifestPaths } from "../../../backup/new-machine/files.ts";
 import { type Restoration, putBackFiles } from "../../../backup/restore/apply.ts";
+import { entriesToRestore } from "../../../backup/restore/compare.ts";
 import { linksList, linksScript } from "../../../backup/restore/script.ts";
 import { archivesOfMaster, packedInTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
 import { openingBy } from "../../../backup/store/open-archive.ts";
+import { hasApiManifest, manifestPaths } from "../../../cluster/archive/master-files.ts";
 import { masterPaths } from "../../../cluster/paths.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
-import { afterReturn } from "../../../engine/model/returns.ts";
+import { afterReturn, losingMember } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import type { Settings } from "../../../formats/settings.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../../remote/host/host.ts";
-import { losingMember } from "./plan.ts";
 
 export async function putMasterOnMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
   const { session, change } = context;

@@ -1,9 +1,9 @@
 /** After the last step that restarts anything: do the Nodes, the controllers and the pods that were moved go on? */
-import { isReachable } from "../../../cluster/host/facts.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
 import { isAtRest } from "../../../engine/model/planner.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
+import { isReachable } from "../../../formats/facts.ts";
 
 declare module "../../../engine/model/step.ts" {
   interface Steps {
@@ -12,12 +12,6 @@ declare module "../../../engine/model/step.ts" {
       readonly since: number;
     };
   }
-}
-
-/** What it has found. */
-export interface ClusterProof {
-  /** One plain sentence each; empty: all is well. */
-  readonly troubles: readonly string[];
 }
 
 /** Seconds that it waits, at most. */

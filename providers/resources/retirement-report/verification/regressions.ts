@@ -1,5 +1,6 @@
 /** What works worse in the cluster than before the run, one sentence each. */
-import { controllerKey, isEvictable } from "../../../actions/drain/dry-run.ts";
+import { isEvictable } from "../../../actions/drain/dry-run.ts";
+import { controllerKey } from "../../../cluster/api/facts.ts";
 import type { ClusterBefore } from "../../../cluster/api/initial-state.ts";
 import type { NodeBeat, PendingPod, ProofFacts } from "../../../cluster/api/progress.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../../cluster/api/watched-leases.ts";

@@ -9,11 +9,11 @@ import {
   judgeUndeclared,
   undeclaredToVisit,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
-import { isReachable } from "../../../../providers/cluster/host/facts.ts";
 import type { KeptFile, UndeclaredFacts } from "../../../../providers/cluster/host/kept-copies.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingAs } from "../../../../providers/engine/model/change-hosts.ts";
 import type { Change, Planner, World } from "../../../../providers/engine/model/world.ts";
+import { isReachable } from "../../../../providers/formats/facts.ts";
 import { addressesOf, asMasters } from "../../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../../support/chain-planners.ts";
 import { judgeInTexts as judge } from "../../../support/preflight.ts";

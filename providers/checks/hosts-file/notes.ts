@@ -1,13 +1,13 @@
 /** What the plan says about entries of /etc/hosts that this run does not delete, or does not put back. */
-import { findRestorations } from "../actions/hosts-file/plan-return.ts";
-import { judgeEntries } from "../actions/hosts-file/verdicts.ts";
-import { isReachable } from "../cluster/host/facts.ts";
-import { returningHosts } from "../engine/model/change-hosts.ts";
-import type { PreflightCheck } from "../engine/model/check-result.ts";
-import type { Change, World } from "../engine/model/world.ts";
-import { shortNames } from "../engine/pages/layout.ts";
-import { groupBy } from "../formats/collections.ts";
-import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+import { returningHosts } from "../../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../../engine/model/check-result.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { shortNames } from "../../engine/pages/layout.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { findRestorations } from "./restorations.ts";
+import { judgeEntries } from "./verdicts.ts";
 
 type Reasons = readonly (readonly [name: string, reason: string])[];
 

@@ -1,36 +1,22 @@
 /** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
-import { collectStorage } from "../../checks/dependents/collect.ts";
-import { findServedVolumes } from "../../checks/dependents/data.ts";
-import { type Unreachable, ifKnown, isReachable } from "../../cluster/host/facts.ts";
-import { largestFile } from "../../cluster/host/framed-output.ts";
-import {
-  type HostsCleanupFacts,
-  type HostsFileFacts,
-  type RestorableHostsFile,
-  hostsFileScript,
-  parseHostsFileFacts,
-} from "../../cluster/host/hosts-file.ts";
+import { collectStorage } from "../dependents/collect.ts";
+import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-files.ts";
 import { type LookAccess, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { filterKeys, inChunks, mapValues } from "../../formats/collections.ts";
+import { type Unreachable, ifKnown, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { type RemoteHost, askHost } from "../../remote/host/host.ts";
-import { readOwnMachineId } from "../../remote/machine/local-host.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { findServedVolumes } from "../dependents/data.ts";
 import { findClusterUse, findRunHold, hostsDueForCleanup, withUncleanedLeaving } from "./due.ts";
 import { entryOwners } from "./entry-owners.ts";
 import { namePatterns } from "./verdicts.ts";
 
 /** A search names each retired host, and a command line has 128 KiB. */
 const namesPerSearch = 50;
-
-export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
-  const ownMachineId = await readOwnMachineId();
-  const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile };
-  return askHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
-}
 
 /** `world.hostsCleanup`, if a cleanup is due. */
 export async function collectDueCleanup(

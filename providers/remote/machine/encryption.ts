@@ -9,8 +9,7 @@ import { Readable } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { expandHome } from "../../remote/machine/home.ts";
-import { toWebStream } from "./open-archive.ts";
+import { expandHome } from "./home.ts";
 
 export interface Encryption {
   /** The administrator's public key, `age1…`. */
@@ -67,3 +66,6 @@ export async function* encryptBytes(source: AsyncIterable<Uint8Array>, to: Encry
   const stream = await encrypter.encrypt(toWebStream(Readable.from(source)));
   yield* Readable.fromWeb(stream as ReadableStream) as AsyncIterable<Uint8Array>;
 }
+
+/** node's web streams and the DOM's have one shape and two types. */
+export const toWebStream = (stream: Readable): globalThis.ReadableStream<Uint8Array> => Readable.toWeb(stream);

@@ -1,7 +1,7 @@
 /** Whether the certificates and keys of a set of backups belong together, and to its snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
-import { certificatesOfFile } from "../../cluster/master/certificates.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { certificatesOfFile } from "../master/certificates.ts";
+import { masterPaths } from "../paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
@@ -36,7 +36,7 @@ export function requireAuthorities(master: MasterBoot, { files, settings }: Memb
   requireSigned(fileIn(own, master.serving.certFile), inKubeconfig(master.admin.authority), now);
   requireSigned(fileIn(files, settings["ETCD_CERT_FILE"]), fileIn(own, master.etcd.ca), now);
   requireSigned(fileIn(own, master.etcd.certFile), fileIn(files, settings["ETCD_TRUSTED_CA_FILE"]), now);
-  requireKeyOf(own, "/etc/origin/master/ca.crt", "/etc/origin/master/ca.key");
+  requireKeyOf(own, masterPaths.masterCa, "/etc/origin/master/ca.key");
   requireKeyOf(files, "/etc/etcd/ca/ca.crt", "/etc/etcd/ca/ca.key");
 }
 

@@ -1,9 +1,9 @@
 /** Finds the host that an entry of /etc/hosts belongs to. */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { addressInChange, logInsOf } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import type { HostsEntry } from "../../formats/hosts-file.ts";
 
 /**

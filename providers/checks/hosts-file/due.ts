@@ -1,5 +1,4 @@
 /** Decides whose entries are due for deletion, before any /etc/hosts is read. */
-import { ifReachable } from "../../cluster/host/facts.ts";
 import { hostsCleanedLine, recordedLines } from "../../engine/ledger/ends.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
@@ -7,11 +6,12 @@ import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { isDistinctive } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
+import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { mastersAwaitingRestart } from "../../resources/master-config/plan.ts";
 
 /** The change in which the hosts with entries leave again, so that their names and addresses can be looked up. */
 export function withUncleanedLeaving(change: Change): Change {

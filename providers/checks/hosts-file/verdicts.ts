@@ -1,5 +1,4 @@
 /** Decides, for each declared host, which entries of the retired hosts are deleted and which are kept. */
-import { type FileFacts, isReachable } from "../../cluster/host/facts.ts";
 import type { SearchedHostsFile } from "../../cluster/host/hosts-file.ts";
 import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts";
 import { addressInChange } from "../../engine/model/change-hosts.ts";
@@ -8,6 +7,7 @@ import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/mo
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
+import { type FileFacts, isReachable } from "../../formats/facts.ts";
 import { type HostsEntry, parseHostsEntries } from "../../formats/hosts-file.ts";
 import { withUncleanedLeaving } from "./due.ts";
 import { entryOwners } from "./entry-owners.ts";

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { objectsProbe, parseObjects, unreadKinds } from "../../../providers/backup/drill/objects.ts";
+import { objectsProbe, parseObjects, unreadKinds } from "../../../providers/cluster/drill/objects.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "objects-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -1,12 +1,29 @@
 /** Plans what openshift-ansible does on a host before its node service first starts, and what is checked afterwards. */
-import { ifReachable } from "../../../cluster/host/facts.ts";
-import type { MasterFacts } from "../../../cluster/master/facts.ts";
-import { controllersPod, masterPaths, staticPodManifests } from "../../../cluster/paths.ts";
-import { returningHosts, stayingMasters } from "../../../engine/model/change-hosts.ts";
-import { hostApiPort, identityOf } from "../../../engine/model/identity.ts";
-import type { Change, World } from "../../../engine/model/world.ts";
-import { hasRole } from "../../../formats/roles.ts";
-import { sh } from "../../../formats/text/quote.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { controllersPod, masterPaths } from "../paths.ts";
+
+export const reloadUnitsCommand = "systemctl daemon-reload";
+/** systemd carries out the queued job even if the SSH connection is lost. */
+export const restartNetworkManagerCommand = "systemctl --no-block restart NetworkManager.service";
+
+export const firstStartScript = (commands: readonly string[]): string =>
+  ["set -e", "exec 2>&1", ...commands].join("\n");
+
+/** All commands in their order, for the plan. */
+export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStart): string[] => [
+  reloadUnitsCommand,
+  ...(restartsNetworkManager ? [`${restartNetworkManagerCommand}   # if it is active; then reconnect`] : []),
+  ...commands,
+];
+
+/** Ports that a master can run without, and what needs each. */
+export const secondaryPorts = [
+  { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
+  { port: controllersPod.port, use: "metrics of its controllers" },
+  { port: 8053, use: "DNS queries to its API" },
+] as const;
+
+export const clusterDnsName = "kubernetes.default.svc.cluster.local";
 
 /** What is done on a new machine before its node service starts. */
 export interface FirstStart {
@@ -18,10 +35,6 @@ export interface FirstStart {
   readonly from: string;
   readonly ports: readonly number[];
 }
-
-export const reloadUnitsCommand = "systemctl daemon-reload";
-/** systemd carries out the queued job even if the SSH connection is lost. */
-export const restartNetworkManagerCommand = "systemctl --no-block restart NetworkManager.service";
 
 export const notePrefix = "note: ";
 
@@ -67,42 +80,3 @@ export const firstStartCommands = (hasFlannel: boolean): string[] => [
   ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
   ...["docker.service", "crio.service"].map(ifRunning),
 ];
-
-export const firstStartScript = (commands: readonly string[]): string =>
-  ["set -e", "exec 2>&1", ...commands].join("\n");
-
-/** Undefined once a static pod may run there: a restart of docker would end it. */
-export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
-  if (
-    returningHosts(change)[name]?.anew !== true ||
-    facts.pods.some((manifest) => staticPodManifests.includes(manifest))
-  )
-    return undefined;
-  const [from = ""] = stayingMasters(change);
-  const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
-  return {
-    restartsNetworkManager: facts.nodeService?.active !== true,
-    commands: firstStartCommands(hasFlannel),
-    from,
-    ports: [
-      hostApiPort(identityOf(name, change)),
-      ...(hasRole(returningHosts(change), name, "etcd") ? [2379, 2380] : []),
-    ],
-  };
-}
-
-/** All commands in their order, for the plan. */
-export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStart): string[] => [
-  reloadUnitsCommand,
-  ...(restartsNetworkManager ? [`${restartNetworkManagerCommand}   # if it is active; then reconnect`] : []),
-  ...commands,
-];
-
-/** Ports that a master can run without, and what needs each. */
-export const secondaryPorts = [
-  { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
-  { port: controllersPod.port, use: "metrics of its controllers" },
-  { port: 8053, use: "DNS queries to its API" },
-] as const;
-
-export const clusterDnsName = "kubernetes.default.svc.cluster.local";

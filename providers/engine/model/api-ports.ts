@@ -1,13 +1,12 @@
 /** At which address and port the API answers through a haproxy. */
-import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { usualApiPort } from "../../engine/model/identity.ts";
-import { bracketed, canonicalAddress } from "../../formats/addresses.ts";
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { bracketed, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "../../formats/haproxy/binds.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
-import { type Unreachable, isReachable } from "../host/facts.ts";
-import type { BalancerFacts } from "./facts.ts";
-import { identityAtBalancer } from "./server-state.ts";
+import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "./change-hosts.ts";
+import { identityAtBalancer } from "./pools.ts";
 
 /**
  * Tries the configured or usual port, then what the files bind for the masters, then their SNI names. An answer of

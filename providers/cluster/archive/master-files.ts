@@ -1,16 +1,13 @@
 /** Which files of a master's archive a new machine gets, and what its facts are once it has them. */
-import { authorityPlaces } from "../../cluster/archive/archived-ca.ts";
-import { installedPaths, optionalSettingPaths } from "../../cluster/archive/script.ts";
-import type { FileFacts } from "../../cluster/host/facts.ts";
-import { certificateFactsOf, certificatePaths, trustedHashes } from "../../cluster/master/certificates.ts";
-import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { mountsOf, pathsBeyond } from "../../cluster/master/pod-mounts.ts";
-import { masterPaths, nodeServiceUnits, staticPodManifests } from "../../cluster/paths.ts";
-import { type ArchiveEntry, serialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import { type ArchiveEntry, serialFiles } from "../../formats/archive-entries.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import { chooseEntries } from "../restore/compare.ts";
-
+import type { FileFacts } from "../../formats/facts.ts";
+import { certificateFactsOf, certificatePaths, trustedHashes } from "../master/certificates.ts";
+import type { MasterFacts } from "../master/facts.ts";
+import { mountsOf, pathsBeyond } from "../master/pod-mounts.ts";
+import { masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
+import { authorityPlaces } from "./archived-ca.ts";
+import { installedPaths, optionalSettingPaths } from "./script.ts";
 /** Where an archive may have the manifests of API, controllers and etcd. */
 export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pods}/${name}`);
 export const hasApiManifest = (paths: readonly string[]): boolean =>
@@ -32,7 +29,7 @@ export const judgedPaths: readonly string[] = [
 
 /** The rest of /etc/sysconfig describes the old machine: its network cards, disks and subscription. */
 const masterOwnPaths: readonly string[] = [
-  ...["/etc/origin", "/etc/etcd", "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
+  ...["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
   ...[...nodeServiceUnits, "docker", "docker-network", "flanneld", "iptables"].map((name) => `/etc/sysconfig/${name}`),
   // the sync pod takes the Node's name from it
   "/etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE",
@@ -77,48 +74,6 @@ export function flawOfArchive(entries: readonly ArchiveEntry[], texts: ArchivedT
   return unit.text.includes("/var/lib/containers/atomic") ? "is of an Atomic Host, whose node is not in it" : undefined;
 }
 
-const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
-  path,
-  type: "folder",
-  mode,
-  uid: 0,
-  gid: 0,
-  size: 0,
-});
-
-export interface EntriesToRestore {
-  /** Folders that the archive does not describe: they are made where the machine has none. */
-  readonly folders: readonly ArchiveEntry[];
-  /** Files and folders, without the three manifests. */
-  readonly files: readonly ArchiveEntry[];
-  readonly links: readonly ArchiveEntry[];
-}
-
-/** @throws Refusal for what cannot be put back */
-export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readonly string[]): EntriesToRestore {
-  const isWanted = ({ path }: ArchiveEntry): boolean => !manifestPaths.includes(`/${path}`);
-  const files = chooseEntries(entries, { files: paths, skipLinks: true }).chosen.filter(isWanted);
-  const links = withoutSelfLinks(entries).filter(
-    (entry) =>
-      ["link", "symlink"].includes(entry.type) &&
-      isWanted(entry) &&
-      pathsBeyond(paths, [`/${entry.path}`]).length === 0,
-  );
-  const chosen = new Set(files.map(({ path }) => path));
-  const loose = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
-  if (loose !== undefined)
-    throw new Refusal(
-      "restore-unsafe",
-      `${JSON.stringify(`/${loose.path}`)} is a hard link to a file that is not put back`,
-    );
-  const above = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
-    const parts = path.split("/").slice(1, -1);
-    return parts.map((_part, at) => parts.slice(0, at + 1).join("/"));
-  });
-  const folders = [...new Set(above)].filter((path) => !chosen.has(path)).map((path) => syntheticFolder(path));
-  return { folders: [...folders, syntheticFolder("var/lib/etcd", "0700")], files, links };
-}
-
 /** The facts of an empty machine as they are once it has the archive's files, with its manifests in disabled/. */
 export function factsOnceRestored(
   facts: MasterFacts,
@@ -138,9 +93,39 @@ export function factsOnceRestored(
     nodeService: { active: false, enabled: false, stale: false, ...facts.nodeService, unit },
     authority: authorityPlaces(entries, serials),
     trust: {
-      openshift: trustedHashes(texts.get("/etc/origin/master/ca.crt")),
-      etcd: trustedHashes(texts.get("/etc/etcd/ca.crt")),
+      openshift: trustedHashes(texts.get(masterPaths.masterCa)),
+      etcd: trustedHashes(texts.get(masterPaths.etcdCa)),
     },
     certificates: certificateFactsOf(certificatePaths.flatMap((path) => texts.get(path) ?? [])),
   };
 }
+
+/** What reads the files, and how to make it read them again. That is only said, not done. */
+const readers: readonly [below: RegExp, advice: string][] = [
+  [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
+  [
+    /^etc\/origin\/master(\/|$)/,
+    "API and controllers, one master after the other: /usr/local/bin/master-restart api; /usr/local/bin/master-restart controllers",
+  ],
+  [/^etc\/origin\/node\/pods(\/|$)/, "nothing: the node service has seen the static pods' manifests by itself"],
+  [
+    /^etc\/(origin\/node(?!\/pods(\/|$))|cni)(\/|$)/,
+    "the node service: systemctl restart origin-node (atomic-openshift-node)",
+  ],
+  [
+    /^etc\/sysconfig\/flanneld$/,
+    "flannel: systemctl --job-mode=ignore-dependencies restart flanneld (a plain restart takes docker and every container along)",
+  ],
+  [/^etc\/sysconfig\/docker/, "docker: systemctl restart docker (it restarts every container)"],
+  [/^etc\/sysconfig\/iptables/, "iptables: systemctl restart iptables, then docker and the node service"],
+  [/^etc\/firewalld(\/|$)/, "firewalld, if it is active: firewall-cmd --reload"],
+  [/^etc\/multipath\.conf$/, "multipathd: systemctl reload multipathd"],
+  [/^etc\/tuned(\/|$)/, "tuned: systemctl restart tuned"],
+  [/^etc\/systemd\//, "systemd: systemctl daemon-reload, then restart that unit"],
+  [/^etc\/dnsmasq\./, "dnsmasq: systemctl restart dnsmasq"],
+  [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],
+];
+
+/** One line for each thing that reads one of these paths. */
+export const restartAdvice = (paths: readonly string[]): string[] =>
+  readers.filter(([below]) => paths.some((path) => below.test(path))).map(([, advice]) => advice);

@@ -1,8 +1,9 @@
 /** How many objects of each kind an API serves. The booted copy and the living cluster are asked the same way. */
-import { clusterShell } from "../../cluster/api/oc-environment.ts";
-import { partLines, partWord, type Unreachable } from "../../cluster/host/facts.ts";
-import { answerParts, scriptInParts } from "../../cluster/host/framed-output.ts";
-import { lastWordsIn } from "../../cluster/master/crash-log.ts";
+import { clusterShell } from "../api/oc-environment.ts";
+import { partLines, partWord } from "../host/facts.ts";
+import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { lastWordsIn } from "../master/crash-log.ts";
+import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 
 /** As people call them → as `oc` is asked. */

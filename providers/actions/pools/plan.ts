@@ -1,55 +1,41 @@
 /** LoadBalancerPool: server lines in and out, lost ones back, and out and in again around a restart. */
-import { adoptedServers, balancerWith } from "../../actions/pools/adopted-servers.ts";
-import { dispensableSections } from "../../actions/pools/emptied-pools.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import {
   type PoolServer,
-  acknowledgedSections,
   addressesAtBalancer,
-  apiLines,
   backendOf,
   canSetState,
   checkCommand,
   drainLimits,
   editsBetween,
-  identityAtBalancer,
-  isApiLine,
-  isMaintained,
   isServerUp,
   peersOf,
   runtimeCommand,
-  serviceEdits,
-  switchableLines,
 } from "../../cluster/haproxy/server-state.ts";
-import { type FileReplacement, ifReachable, isReachable } from "../../cluster/host/facts.ts";
-import { withLeaving, withStaying } from "../../engine/model/change-edits.ts";
+import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
   adoptedMasters,
   allWithRole,
-  keepsBalancer,
-  leavesAs,
   leavingAs,
-  leavingHosts,
   leavingMasters,
-  stayingHosts,
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
-import { identityOf } from "../../engine/model/identity.ts";
-import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import { answeredBalancer, listEditInWords, nobodyLeaves } from "../../engine/model/planner.ts";
+import { identityAtBalancer, serverOf, serversBesideNodes } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
-import { filterKeys } from "../../formats/collections.ts";
-import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
-import { type FileEntry, dropHostServers, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import { type FileReplacement, ifReachable, isReachable } from "../../formats/facts.ts";
+import { type HaproxyConfig, apiLines, isApiLine } from "../../formats/haproxy/config.ts";
+import { dropHostServers, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
 import { templatesIn } from "../../formats/haproxy/other-routes.ts";
-import { type KnownLines, knownLinesOf, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { addressPart } from "../../formats/haproxy/servers.ts";
-import { withRole } from "../../formats/roles.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+import { adoptedServers, balancerWith } from "./adopted-servers.ts";
+import { dispensableSections } from "./emptied-pools.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -72,14 +58,6 @@ declare module "../../engine/model/step.ts" {
     "put-back": { readonly node: HostIdentity; readonly balancer: string };
   }
 }
-
-export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
-  do: "put-back",
-  host: balancer,
-  balancer,
-  node: identityOf(master, change),
-  title: `put ${master} back into the pools`,
-});
 
 /** The dropped servers that may go only while another server of their pool is UP. */
 export const serversNeedingOthers = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
@@ -266,61 +244,6 @@ function mastersWithLostLines(world: World, change: Change, balancer: string, kn
   });
 }
 
-/** The configuration with the master's lost lines; the very same object where there are none, or no place for them. */
-function withLostLines(
-  config: HaproxyConfig,
-  facts: BalancerFacts,
-  knownLines: KnownLines,
-  name: string,
-  change: Change,
-): HaproxyConfig {
-  return (
-    unlessRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
-    config
-  );
-}
-
-/** What cannot be put back, with the reason; one line each. */
-export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
-  const facts = world.balancers[balancer];
-  if (!isReachable(facts) || facts.config.files.length === 0) return [];
-  return stayingMasters(change).flatMap((name) => {
-    const identity = identityAtBalancer(facts, name, change);
-    try {
-      restoreHostServers(facts.config, knownLines, identity);
-      return [];
-    } catch (error) {
-      // whoever rebuilt the file has put it into other sections
-      const isElsewhere = unlessRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
-      return error instanceof Refusal && !isElsewhere ? [error.at(balancer).message] : [];
-    }
-  });
-}
-
-/**
- * The server lines for the state; the old ones if the file is not understood. A leaving host's lines are kept until its
- * retirement ends, since a blocked drain may put them back.
- */
-export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
-  const facts = world.balancers[balancer];
-  if (!isReachable(facts) || facts.config.files.length === 0) return before;
-  // a leaving master that stays as a load balancer still counts as a master here
-  const others = filterKeys(
-    stayingHosts(change),
-    (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
-  );
-  const stays = { ...leavingHosts(change), ...others };
-  const names = Object.keys(withRole(stays, "master"));
-  const identities = names.map((name) => identityAtBalancer(facts, name, change));
-  // as long as a line is lost, the place where it stood is not forgotten
-  const whole = names.every(
-    (name) => withLostLines(facts.config, facts, before, name, withStaying(change, stays)) === facts.config,
-  );
-  return whole ? (unlessRefused(() => knownLinesOf(facts.config, identities)) ?? before) : before;
-}
-
-const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, server });
-
 /** API servers of the masters that stay and take traffic. */
 const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change): PoolServer[] =>
   stayingMasters(change).flatMap((name) =>
@@ -328,27 +251,6 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
       .filter((entry) => !entry.disabled && !entry.weightless)
       .map(serverOf),
   );
-
-/** Each pool in which a leaving node is UP, with the servers that stay there and are UP. */
-export function serversBesideNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
-  const linesOf = (names: readonly string[]): FileEntry[] =>
-    names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
-  const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
-  const sections = new Set(
-    linesOf(leavingNodeNames(change))
-      .filter(isUp)
-      .map(({ section }) => section),
-  );
-  if (sections.size === 0) return [];
-  const going = linesOf(Object.keys(leavingAs(change, "master", "node")));
-  const staying = serverEntries(facts.config).filter(
-    (entry) => isUp(entry) && !going.some(({ file, line }) => file === entry.file && line === entry.line),
-  );
-  return [...sections].map((section) => ({
-    section,
-    others: staying.filter((entry) => entry.section === section).map(serverOf),
-  }));
-}
 
 /** haproxy has not loaded our last edit, or runs a server that its files lack; templates hide the latter. */
 function hasStaleServers(facts: BalancerFacts): boolean {
@@ -360,32 +262,16 @@ function hasStaleServers(facts: BalancerFacts): boolean {
   return (facts.stats ?? []).some((row) => backends.has(row.backend) && !inFile.has(`${row.backend}/${row.server}`));
 }
 
-/**
- * How a master goes out of service there while it restarts.
- * @throws Refusal when that cannot be done
- */
-export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
-  const facts = answeredBalancer(world, change, balancer);
-  const node = identityAtBalancer(facts, name, change);
-  const lone = acknowledgedSections(facts, node, change);
-  if (!canSetState(facts)) {
-    serviceEdits(balancer, facts, node, true, lone);
-    return "`disabled` on its server lines, reload";
-  }
-  return switchableLines(facts.config, node)
-    .filter(({ section }) => !lone.includes(section))
-    .map((entry) => runtimeCommand(facts, entry, "drain"))
-    .join("; ");
-}
-
-/**
- * Are the host's servers out of service, by our mark in the files or at run time?
- * @param byMark ignore the state at run time, which may be an administrator's doing
- */
-export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
-  const facts = answeredBalancer(world, change, balancer);
-  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
-  return lines.some(
-    (entry) => entry.marked || (!byMark && !entry.weightless && isMaintained(facts.stats ?? [], entry)),
+/** The configuration with the master's lost lines; the very same object where there are none, or no place for them. */
+export function withLostLines(
+  config: HaproxyConfig,
+  facts: BalancerFacts,
+  knownLines: KnownLines,
+  name: string,
+  change: Change,
+): HaproxyConfig {
+  return (
+    unlessRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
+    config
   );
 }

@@ -1,6 +1,6 @@
 /** The cluster's own programs, and where a host has them. */
-import { apiPortShell } from "../../cluster/host/probe.ts";
-import { etcdUnit } from "../../cluster/paths.ts";
+import { apiPortShell } from "../host/probe.ts";
+import { etcdUnit } from "../paths.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** Each program, and the role of the hosts that have it. */

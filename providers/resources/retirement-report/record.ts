@@ -3,59 +3,12 @@ import { isLeftToPeople } from "../../checks/leftovers/findings.ts";
 import { findingsInWords } from "../../checks/leftovers/format.ts";
 import { shredCommands, uncheckedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
-import {
-  type Credential,
-  type CredentialHandling,
-  type RetiredAs,
-  type Rotation,
-  credentialsOf,
-  rotationAdvice,
-} from "../../cluster/credentials/table.ts";
-import { type Unreachable, isReachable } from "../../cluster/host/facts.ts";
+import { type Credential, type RetiredAs, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
+import type { KeptCredential, RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-
-/** A credential on a retired host, as it is kept in the state: no key, no text of a file. */
-export interface KeptCredential {
-  readonly path: string;
-  readonly what: string;
-  readonly subject?: string;
-  /** ISO 8601; without one it has no end that is known. */
-  readonly notAfter?: string;
-  /** Files in a folder. */
-  readonly files?: number;
-  /** Which rotation makes a copy of it worthless: a heading of docs/rotate.md. */
-  readonly rotation: Rotation;
-  /** Absent in the records of earlier releases. */
-  readonly handling?: CredentialHandling;
-  /** Why a person must decide; only for `review`. */
-  readonly reason?: string;
-}
-
-export interface RetirementRecord {
-  /** ISO 8601. */
-  readonly at: string;
-  readonly reachable: boolean;
-  /** Why the host was not looked at, or what of it could not be told. */
-  readonly seen?: string;
-  /** Places that still name it, each with what to do. */
-  readonly stillNamed: readonly string[];
-  /** Leftovers that a resource should have removed. */
-  readonly notMended: readonly string[];
-  /** Where nobody could look. */
-  readonly notSwept: readonly string[];
-  /** Found there; of a host that cannot be reached, what must be assumed to be there. */
-  readonly credentials: readonly KeptCredential[];
-  /** Commands for that host, in this order. */
-  readonly destroy: readonly string[];
-  /** This run has destroyed what it may, and these are left. */
-  readonly destroyed?: true;
-  /** Absent: as a master. */
-  readonly as?: RetiredAs;
-  /** What depended on the host when it was retired; absent if nothing did. */
-  readonly dependents?: readonly string[];
-}
 
 export interface RetiredHost {
   readonly name: string;

@@ -5,16 +5,16 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { type ArchivedFiles, archivedFilesOf } from "../../../providers/backup/drill/archived-files.ts";
+import { type ArchivedFiles, archivedFilesOf } from "../../../providers/cluster/drill/archived-files.ts";
 import {
   masterBootOf,
   memberBootOf,
   networkOfBoot,
   urlOfMember,
-} from "../../../providers/backup/drill/boot-settings.ts";
-import { requireAuthorities, requireSnapshotOf } from "../../../providers/backup/drill/certificates.ts";
+} from "../../../providers/cluster/drill/boot-settings.ts";
+import { requireAuthorities, requireSnapshotOf } from "../../../providers/cluster/drill/certificates.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
-import { newAuthority } from "./spoil.ts";
+import { newAuthority } from "../../backup/drill/spoil.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "boot-settings-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -1,8 +1,8 @@
 /** What a master's API and a member of etcd need around them to start, read from their own archived configuration. */
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
-import { certificatesOfFile } from "../../cluster/master/certificates.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { certificatesOfFile } from "../master/certificates.ts";
+import { masterPaths } from "../paths.ts";
 import { isIpLiteral } from "../../formats/addresses.ts";
 import { type ConfReader, etcdSettingsIn, hostAndPort } from "../../formats/etcd/conf.ts";
 import { isAddress } from "../../formats/settings.ts";
@@ -36,7 +36,7 @@ export interface MemberBoot {
   readonly settings: Readonly<Record<string, string>>;
 }
 
-const masterFolder = "/etc/origin/master";
+const masterFolder = masterPaths.masterFolder;
 const inMasterFolder = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
 const url = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
 

@@ -1,5 +1,5 @@
 /** What is run in the closed room, in this order. Each script that starts a program ends when that answers or is dead. */
-import { isInVolumeFolder, masterPaths, volumeFolderName } from "../../cluster/paths.ts";
+import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";

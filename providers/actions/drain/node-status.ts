@@ -1,0 +1,58 @@
+/** Whether a leaving host is still in the pools and schedulable. */
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
+import { hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+
+/** Where a leaving host stands with the load balancers and the scheduler. */
+export interface NodeStanding {
+  /** Load balancers without a line of this host; those of the kind `command` always count as such. */
+  readonly out: readonly string[];
+  /** Load balancers that could not be asked. */
+  readonly unanswered: readonly string[];
+  readonly unschedulable: boolean;
+}
+
+/** As the hosts show it. */
+export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
+  const out: string[] = [];
+  const unanswered: string[] = [];
+  // most nodes never were in a pool
+  const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
+  for (const [balancer, { kind }] of Object.entries(balancers)) {
+    const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
+    if (lines === undefined) unanswered.push(balancer);
+    else if (lines === 0) out.push(balancer);
+  }
+  const cluster = isReachable(world.cluster) ? world.cluster.nodes : [];
+  return {
+    out,
+    unanswered,
+    unschedulable: cluster.some((candidate) => candidate.name === node && candidate.unschedulable),
+  };
+}
+
+/** The pool of a load balancer of the kind `command` cannot be read, and does not count. */
+export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
+  const { unschedulable, out } = nodeStanding(world, change, name);
+  return unschedulable || out.some((balancer) => balancer in world.balancers);
+}
+
+function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
+  return unlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
+}
+
+/** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */
+export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStanding): string {
+  const text = [
+    ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
+    ...(unschedulable ? ["unschedulable"] : []),
+  ].join(" and ");
+  if (unanswered.length === 0) return text;
+  const unknown = `whether ${unanswered.join(", ")} has it could not be asked`;
+  return text === "" ? unknown : `${text} (${unknown})`;
+}

@@ -1,0 +1,55 @@
+/** Steps on a host of etcd that several plans share. */
+import { unitCommand } from "../../cluster/commands.ts";
+import { clientUrl } from "../../cluster/etcd/shell.ts";
+import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
+import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { stayingMasterFacts } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import type { ConfReader } from "../../formats/etcd/conf.ts";
+import { ownEndpoint } from "../../formats/etcd/manifest.ts";
+import type { FileFacts } from "../../formats/facts.ts";
+import { Unanswered, refusedAt } from "../../formats/text/refusal.ts";
+import { disableManifestSteps } from "../static-pods/plan.ts";
+
+export const serviceOffCommands = [unitCommand("disable --now", etcdUnit)];
+
+/** Switches off what runs etcd there, a service or a static pod. */
+export function etcdOffSteps(facts: MasterFacts, host: string): Step[] {
+  if (!hasEtcdService(facts)) return disableManifestSteps(facts, host, etcdPod.manifest, etcdPod.port, false);
+  const title = "etcd service off: stopped and disabled, until port 2379 is closed";
+  return [{ do: "stop-etcd-service", host, title, commands: serviceOffCommands }];
+}
+
+export const setAsideStep = (host: string): Step => ({
+  do: "set-aside-data",
+  host,
+  title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
+  commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
+});
+
+/** @throws Unanswered when it could not be read */
+export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
+  const facts = stayingMasterFacts(world, host);
+  const file = facts.files.etcdConf;
+  if (file === undefined) throw new Unanswered(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
+  return { file, reader: etcdConfReader(facts) };
+}
+
+export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;
+
+/**
+ * Where etcd of a host is asked: as its manifest says, or else at its declared address.
+ * @throws Refusal when the manifest names another host
+ */
+export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {
+  const { manifest } = stayingMasterFacts(world, host).files;
+  const endpoint =
+    manifest && refusedAt(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
+  return {
+    endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
+    named: endpoint !== undefined,
+  };
+}

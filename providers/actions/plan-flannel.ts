@@ -1,0 +1,17 @@
+/** Plans flanneld's restart on one host. */
+import { unitCommand } from "../cluster/commands.ts";
+import { restartAloneCommand } from "../cluster/flannel-restart.ts";
+import type { ServiceFacts } from "../cluster/host/facts.ts";
+import type { Step } from "../engine/model/step.ts";
+
+/** The edit, if any, and the restart that it or an earlier one asks for. */
+export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
+  const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
+  const spares = service?.requiredBy ?? [];
+  const edits = edit ? [edit] : [];
+  if (!restart) return edits;
+  const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
+  if (spares.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
+  const notes = [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`];
+  return [...edits, { ...step, spares, commands: [restartAloneCommand], notes }];
+}

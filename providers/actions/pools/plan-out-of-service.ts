@@ -1,0 +1,54 @@
+/** Plans to take a remaining master out of the pools for a while, and to put it back. */
+import { canSetState, runtimeCommand, serviceEdits, switchableLines } from "../../cluster/haproxy/server-state.ts";
+import { apiPod } from "../../cluster/paths.ts";
+import { returningHosts } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { answeredBalancer } from "../../engine/model/planner.ts";
+import { acknowledgedSections, identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { ifReachable } from "../../formats/facts.ts";
+import { haproxiesIn } from "../../formats/settings.ts";
+
+export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
+  do: "put-back",
+  host: balancer,
+  balancer,
+  node: identityOf(master, change),
+  title: `put ${master} back into the pools`,
+});
+
+/**
+ * How a master goes out of service there while it restarts.
+ * @throws Refusal when that cannot be done
+ */
+export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
+  const facts = answeredBalancer(world, change, balancer);
+  const node = identityAtBalancer(facts, name, change);
+  const lone = acknowledgedSections(facts, node, change);
+  if (!canSetState(facts)) {
+    serviceEdits(balancer, facts, node, true, lone);
+    return "`disabled` on its server lines, reload";
+  }
+  return switchableLines(facts.config, node)
+    .filter(({ section }) => !lone.includes(section))
+    .map((entry) => runtimeCommand(facts, entry, "drain"))
+    .join("; ");
+}
+
+/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
+export function poolsToLeave(name: string, world: World, change: Change): string[] {
+  if (
+    returningHosts(change)[name]?.anew !== true ||
+    ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) !== false
+  )
+    return [];
+  const after = afterReturn(change);
+  return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
+    const facts = answeredBalancer(world, change, balancer);
+    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+    // a pending reload comes first, and resets the state at run time
+    return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
+  });
+}

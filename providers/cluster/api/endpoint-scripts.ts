@@ -1,0 +1,32 @@
+/** The scripts that take an API's address out of the `kubernetes` Service. */
+import { quote, sh } from "../../formats/text/quote.ts";
+import { etcdShell } from "../etcd/shell.ts";
+import { ocExports } from "./oc-environment.ts";
+
+/** Deletes the API's lease in etcd. The count that `del` prints is the proof; its exit status may be lost. */
+export const leaseScript = (member: string, address: string): string =>
+  `${etcdShell(member)}
+said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
+printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
+
+/**
+ * The endpoint, through another master; never the last one. Without its lease the other APIs take it out too, and may
+ * be first: so a patch that is refused is followed by a second look.
+ */
+export const endpointScript = (address: string): string =>
+  `${ocExports}
+${sh`ip=${address}`}
+o() { timeout 10 oc --request-timeout=8s -n default "$@"; }
+for attempt in 1 2; do
+  all=$(o get endpoints kubernetes -o 'jsonpath={range .subsets[0].addresses[*]}{.ip}{"\\n"}{end}') || exit 1
+  at=$(printf '%s\\n' "$all" | grep -nxF -e "$ip" | cut -d: -f1)
+  if [ -z "$at" ]; then exit 0; fi
+  if [ "$(printf '%s\\n' "$all" | grep -c .)" = 1 ]; then echo "it is the only one" >&2; exit 1; fi
+  place=/subsets/0/addresses/$((at - 1))
+  o patch endpoints kubernetes --type=json -p "[{\\"op\\":\\"test\\",\\"path\\":\\"$place/ip\\",\\"value\\":\\"$ip\\"},{\\"op\\":\\"remove\\",\\"path\\":\\"$place\\"}]" >/dev/null && exit 0
+done
+exit 1`;
+
+/** How an API's address goes before the API does. */
+export const withdrawCommands = (address: string): string =>
+  sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;

@@ -1,0 +1,116 @@
+/** Where the hosts of a change stand in the pools of a haproxy. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import type { BalancerProbe } from "../../cluster/haproxy/probe.ts";
+import {
+  type PoolServer,
+  addressesAtBalancer,
+  apiThroughBalancer,
+  backendOf,
+  isMaintained,
+  isServerUp,
+  servedAlone,
+  switchableLines,
+} from "../../cluster/haproxy/server-state.ts";
+import { type HostIdentity, canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
+import { type FileEntry, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { type HaproxySettings, type Settings, haproxiesIn } from "../../formats/settings.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import {
+  type KnownHosts,
+  allWithRole,
+  leavingAs,
+  leavingMasters,
+  leavingNodes,
+  stayingMasters,
+} from "./change-hosts.ts";
+import { identityOf } from "./identity.ts";
+import { leavingNodeNames } from "./nodes.ts";
+import { answeredBalancer, isAtRest } from "./planner.ts";
+import type { Change, World } from "./world.ts";
+
+/** A host as this load balancer knows it: a name counts when all that it resolves to there is the host's own. */
+export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
+  const { addresses, ...known } = identityOf(name, change);
+  const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
+  const names = Object.entries(facts.aliases).flatMap(([alias, resolved]) =>
+    resolved.length > 0 && resolved.every((address) => ofHost.has(canonicalAddress(address))) ? [alias] : [],
+  );
+  return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };
+}
+
+/** The sections acknowledged by `lone-server`: the host stays in them during its restart. */
+export const acknowledgedSections = (
+  facts: BalancerFacts,
+  node: HostIdentity,
+  change: KnownHosts & { readonly settings: Settings },
+): string[] =>
+  servedAlone(
+    facts.config,
+    node,
+    leavingMasters(change).map((name) => identityAtBalancer(facts, name, change)),
+  ).filter((section) => change.settings.acknowledge.includes(loneServerRisk(backendOf(section))));
+
+/** From the configuration. */
+export const balancerProbeOptions = (
+  entry: HaproxySettings,
+  change: KnownHosts,
+  api = apiThroughBalancer(entry),
+): BalancerProbe => ({
+  config: entry.config,
+  service: entry.service,
+  api,
+  address: entry.address,
+  names: Object.values({ ...allWithRole(change, "master"), ...addressesOf(leavingNodes(change)) }).filter(
+    (address) => !isIpLiteral(address),
+  ),
+});
+
+export const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, server });
+
+/** Each pool in which a leaving node is UP, with the servers that stay there and are UP. */
+export function serversBesideNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
+  const linesOf = (names: readonly string[]): FileEntry[] =>
+    names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
+  const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
+  const sections = new Set(
+    linesOf(leavingNodeNames(change))
+      .filter(isUp)
+      .map(({ section }) => section),
+  );
+  if (sections.size === 0) return [];
+  const going = linesOf(Object.keys(leavingAs(change, "master", "node")));
+  const staying = serverEntries(facts.config).filter(
+    (entry) => isUp(entry) && !going.some(({ file, line }) => file === entry.file && line === entry.line),
+  );
+  return [...sections].map((section) => ({
+    section,
+    others: staying.filter((entry) => entry.section === section).map(serverOf),
+  }));
+}
+
+/**
+ * Are the host's servers out of service, by our mark in the files or at run time?
+ * @param byMark ignore the state at run time, which may be an administrator's doing
+ */
+export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
+  const facts = answeredBalancer(world, change, balancer);
+  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+  return lines.some(
+    (entry) => entry.marked || (!byMark && !entry.weightless && isMaintained(facts.stats ?? [], entry)),
+  );
+}
+
+/** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
+export const mastersOutOfPools = (world: World, change: Change): string[] =>
+  stayingMasters(change).flatMap((host) => {
+    const out = haproxyNames(change).filter((name) =>
+      unlessRefused(() => isOutOfPool(world, change, name, host, isAtRest(change))),
+    );
+    return out.length === 0
+      ? []
+      : [`${host} is out of the pools of ${out.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
+  });
+
+export const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));

@@ -1,0 +1,30 @@
+/** The patterns that find references to the leaving hosts. */
+import { type HostPatterns, hostPatterns, memberPatterns } from "../../cluster/host/patterns.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { isReachable } from "../../formats/facts.ts";
+import { leavesAs, leavingAs, leavingHosts, stayingHosts } from "./change-hosts.ts";
+import { identityOf } from "./identity.ts";
+import { isLeavingNode } from "./nodes.ts";
+import type { Change, World } from "./world.ts";
+
+/** It only leaves etcd, and is declared as something else or is a Node. */
+export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
+  !leavesAs(name, change, "master", "node") &&
+  (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
+
+/** What is looked for, of each leaving host that is still visited. */
+export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
+  const { settings } = change;
+  const others = Object.fromEntries(
+    Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
+  );
+  // a node that keeps its etcd member or its load balancer is still named rightly
+  return Object.keys(leavingAs(change, "master", "etcd", "node"))
+    .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
+    .map((name) => {
+      if (staysOtherwise(name, world, change))
+        return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
+      const alike = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
+      return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
+    });
+}

@@ -1,0 +1,75 @@
+/** Brings the lists of members and masters up to date in a returning master's own files. */
+import { masterPaths } from "../../cluster/paths.ts";
+import { retiredMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { type OwnLists, keptTextsOf, urlDifferences } from "../../engine/model/joining.ts";
+import { stayingMasterFacts } from "../../engine/model/planner.ts";
+import { type HostIdentity, canonicalAddress, isAddressOf } from "../../formats/addresses.ts";
+import { addEndpoint, dropEndpoint, endpointsIn } from "../../formats/flanneld.ts";
+import {
+  addClientUrl,
+  addNoProxy,
+  clientUrls,
+  dropMaster,
+  dropNoProxy,
+  noProxyList,
+  withMasterCount,
+} from "../../formats/master-config.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+
+/** The returning master's own /etc/sysconfig/flanneld. */
+export function withCurrentEndpoints(text: string, lists: OwnLists): string {
+  const theirs = endpointsIn(stayingMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
+  const { lacking, stale } = urlDifferences(endpointsIn(text), theirs, lists);
+  const added = lacking.reduce((now, url) => addEndpoint(now, () => url), text);
+  return stale.reduce((now, host) => dropEndpoint(now, host).text, added);
+}
+
+/** The returning master's own master-config.yaml. */
+export function withCurrentClientUrls(text: string, lists: OwnLists): string {
+  const theirs = clientUrls(stayingMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
+  const { lacking, stale } = urlDifferences(clientUrls(text), theirs, lists);
+  const count = stayingMasters(lists.change).length;
+  const added = lacking.reduce((now, url) => addClientUrl(now, url), withMasterCount(text, count));
+  return stale.reduce((now, host) => dropMaster(now, host, count).text, added);
+}
+
+/** The returning master's own master.env. */
+export function withCurrentNoProxy(text: string, lists: OwnLists): string {
+  const { peer, world, change } = lists;
+  const theirs = stayingMasterFacts(world, peer).files.masterEnv?.text ?? "";
+  const masters = stayingMasters(change).map((master) => identityOf(master, change));
+  const added = addNoProxy(text, (items, key) => {
+    const ofMasters = masters
+      .filter((master) => !items.some((item) => isAddressOf(master, item)))
+      .flatMap((master) => noProxyList(theirs, key).filter((item) => isAddressOf(master, item)));
+    const listed = new Set(items.map(canonicalAddress));
+    const wanted = new Set([...ofMasters, ...gainedNoProxyItems(key, lists)]);
+    return [...wanted].filter((item) => !listed.has(canonicalAddress(item)));
+  });
+  const isInUse = (host: HostIdentity): boolean => dropNoProxy(theirs, host).dropped.length > 0;
+  return Object.entries(retiredMasters(change))
+    .map(([retired, address]): HostIdentity => ({ name: retired, addresses: [address] }))
+    .reduce((now, host) => (isInUse(host) ? now : dropNoProxy(now, host).text), added);
+}
+
+/** An item that means the same to a shell with any quotes or none. */
+const plainItem = /^[\w.*:/[\]-]+$/;
+
+/** The items that all remaining masters have, except those that the peer already had when this master was retired. */
+function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
+  // copies are read only on remaining hosts, so this leaves out the other returning masters
+  const remaining = stayingMasters(change).filter((master) => master === peer || world.forReturn?.kept[master]);
+  const [first = [], ...others] = remaining.map((master) =>
+    noProxyList(stayingMasterFacts(world, master).files.masterEnv?.text ?? "", key),
+  );
+  const identity = identityOf(name, change);
+  // files from an archive may be older than any copy
+  const copies = world.forReturn?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
+  const atRetirement = copies
+    .map((copy) => unlessRefused(() => noProxyList(copy, key)) ?? [])
+    .find((items) => items.some((item) => isAddressOf(identity, item)));
+  return [...new Set(first)]
+    .filter((item) => others.every((items) => items.includes(item)) && atRetirement?.includes(item) !== true)
+    .filter((item) => plainItem.test(item) && !isAddressOf(identity, item));
+}

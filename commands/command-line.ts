@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
-import { manualLine } from "../providers/formats/text/manual.ts";
+import { manualLine } from "../providers/formats/text/own-command.ts";
 import { manualPlaceByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";

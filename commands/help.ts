@@ -1,6 +1,5 @@
 /** What `--help` says of each command, and the place in the manual at the end of a command's refusal. */
-import { type ManualPlace, manualLine } from "../providers/formats/text/manual.ts";
-import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { type ManualPlace, manualLine, ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, manualLineOf } from "../providers/formats/text/refusal.ts";
 
 interface CommandHelp {

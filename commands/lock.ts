@@ -1,6 +1,6 @@
 /** `lock show | clear`: shows who holds the lock on each master, and clears it if its owner is proved gone. */
 import { parseArgs } from "node:util";
-import { ownLogInOf } from "../providers/engine/model/logins.ts";
+import { ownLogInOf } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";

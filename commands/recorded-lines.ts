@@ -1,7 +1,6 @@
 /** The lines of the record: those of this machine, and those that the hosts' journals have. */
-import { ownLogInOf } from "../providers/engine/model/logins.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
-import { type Settings, declaredHosts } from "../providers/formats/settings.ts";
+import { type Settings, declaredHosts, ownLogInOf } from "../providers/formats/settings.ts";
 import { escapeControls, firstOfList } from "../providers/formats/text/quote.ts";
 import { askHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";

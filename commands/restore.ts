@@ -12,9 +12,8 @@ import {
 } from "../providers/backup/restore/compare.ts";
 import { openingBy } from "../providers/backup/store/open-archive.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
-import { ownLogInOf } from "../providers/engine/model/logins.ts";
 import { backupPlace } from "../providers/formats/backup-names.ts";
-import type { Settings } from "../providers/formats/settings.ts";
+import { type Settings, ownLogInOf } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";

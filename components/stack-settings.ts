@@ -7,7 +7,7 @@ import {
   settingsFrom,
   unknownKeys,
 } from "../providers/formats/settings.ts";
-import { type ManualPlace, manualLine } from "../providers/formats/text/manual.ts";
+import { type ManualPlace, manualLine } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
 import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";

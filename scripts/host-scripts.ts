@@ -1,18 +1,5 @@
 /** Every script that the program composes for hosts, with sample values, for shellcheck, dash and bash. */
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
-import {
-  apiStartScript,
-  etcdStartScript,
-  memoryUsedScript,
-  namesScript,
-  programTrialScript,
-  publishedAuthoritiesScript,
-  snapshotRestoreScript,
-  unpackScript,
-} from "../providers/cluster/drill/boot-scripts.ts";
-import { objectsProbe } from "../providers/cluster/drill/objects.ts";
-import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
-import { opennessProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
 import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/backup/restore/script.ts";
 import { roomProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import { budgetProbe } from "../providers/cluster/api/disruption-budgets.ts";
@@ -39,6 +26,19 @@ import {
   usableHomesScript,
 } from "../providers/cluster/credentials/restore-scripts.ts";
 import { credentialTable } from "../providers/cluster/credentials/table.ts";
+import {
+  apiStartScript,
+  etcdStartScript,
+  memoryUsedScript,
+  namesScript,
+  programTrialScript,
+  publishedAuthoritiesScript,
+  snapshotRestoreScript,
+  unpackScript,
+} from "../providers/cluster/drill/boot-scripts.ts";
+import { objectsProbe } from "../providers/cluster/drill/objects.ts";
+import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
+import { opennessProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
 import { etcdBinariesScript } from "../providers/cluster/etcd/binaries.ts";
 import { surveyScript } from "../providers/cluster/etcd/member-survey.ts";
 import { setAsideScript } from "../providers/cluster/etcd/shell.ts";
@@ -64,19 +64,18 @@ import { variableFilesProbe } from "../providers/cluster/inventory/variables/fil
 import { clusterLeftoversScript } from "../providers/cluster/leftovers/cluster.ts";
 import { hostLeftoversScript } from "../providers/cluster/leftovers/host-files.ts";
 import { packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "../providers/cluster/master/ca-transfer.ts";
-import { lastWordsScript } from "../providers/cluster/master/crash-log.ts";
+import { backOffsScript, lastWordsScript } from "../providers/cluster/master/crash-log.ts";
+import { firstStartCommands, firstStartScript } from "../providers/cluster/master/first-start.ts";
 import { digestsProbe, nodeImagesProbe } from "../providers/cluster/master/images.ts";
 import { machineProbe } from "../providers/cluster/master/prerequisites.ts";
 import { masterProbe, nodeProbe } from "../providers/cluster/master/probe.ts";
 import { profileProbe } from "../providers/cluster/master/profile.ts";
-import { backOffsScript } from "../providers/cluster/master/slow-start.ts";
 import { backupPlace } from "../providers/formats/backup-names.ts";
 import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
 import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
 import { knockScript, resolveScript } from "../providers/resources/master-return/new-machine/apply-first-start.ts";
-import { firstStartCommands, firstStartScript } from "../providers/cluster/master/first-start.ts";
 
 const sampleRun = { directory: "/backup", run: "120000-abcdef", date: "20260101" };
 const sampleHash = "a".repeat(64);

@@ -1,8 +1,7 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a story can inspect them. */
 import type { EngineCommand, RunLog } from "../providers/engine/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
-import type { Judgement } from "../providers/engine/model/check-result.ts";
-import { formatFault } from "../providers/engine/model/health/fault.ts";
+import { type Judgement, formatFault } from "../providers/engine/model/check-result.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Refusal } from "../providers/formats/text/refusal.ts";
 

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help.ts";
 import { logInFields, settingsSchema } from "../providers/formats/settings.ts";
-import type { ManualPlace } from "../providers/formats/text/manual.ts";
+import type { ManualPlace } from "../providers/formats/text/own-command.ts";
 import { manualPlaceByCode } from "../providers/formats/text/refusal-codes.ts";
 import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
 

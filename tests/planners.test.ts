@@ -21,7 +21,7 @@ import type { Step } from "../providers/engine/model/step.ts";
 import type { Change, Planner, World } from "../providers/engine/model/world.ts";
 import { diffOf, editsOfStep } from "../providers/engine/pages/steps.ts";
 import { isReachable } from "../providers/formats/facts.ts";
-import { HaproxyConfig } from "../providers/formats/haproxy/config.ts";
+import { HaproxyConfig } from "../providers/formats/haproxy/edit.ts";
 import { type Role, addressesOf, asMasters } from "../providers/formats/roles.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { Refusal, Unanswered } from "../providers/formats/text/refusal.ts";

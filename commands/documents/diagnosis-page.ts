@@ -1,7 +1,7 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
 import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
-import { formatFault } from "../../providers/engine/model/health/fault.ts";
+import { formatFault } from "../../providers/engine/model/check-result.ts";
 import {
   countedNoun,
   dashedItems,

@@ -6,7 +6,7 @@ import { changeOf, withRetirements } from "../../providers/engine/ledger/change.
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
 import { allWithRole, hostNamesOf } from "../../providers/engine/model/change-hosts.ts";
-import { formatFault, healthParts } from "../../providers/engine/model/health/fault.ts";
+import { formatFault, healthParts } from "../../providers/engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";

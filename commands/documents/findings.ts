@@ -7,8 +7,8 @@ import {
   formatDifferenceFix,
 } from "../../providers/checks/master-comparison/compare.ts";
 import { kubeletCertificatePaths } from "../../providers/cluster/master/certificate-summary.ts";
-import { type ItemName, comparedItems } from "../../providers/cluster/master/compared-items.ts";
-import { formatFault } from "../../providers/engine/model/health/fault.ts";
+import { type ItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
+import { formatFault } from "../../providers/engine/model/check-result.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { countedNoun, daysBetween, firstItems } from "../../providers/engine/pages/layout.ts";
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";

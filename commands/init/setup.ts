@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { defaultLogIn } from "../../providers/cluster/inventory/collect-default.ts";
 import { askForInventory } from "../../providers/cluster/inventory/collect.ts";
-import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/notes.ts";
+import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";

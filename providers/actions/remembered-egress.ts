@@ -1,6 +1,5 @@
 /** Remembers the egress settings of a retired master, and decides which of them a return puts back. */
-import type { EgressFacts } from "../cluster/api/egress.ts";
-import type { HostEgress } from "../cluster/api/host-egress.ts";
+import type { EgressFacts, HostEgress } from "../cluster/api/egress.ts";
 import { type Ledger, operationsOn, withOperations } from "../engine/ledger/ledger.ts";
 import { leavesAs } from "../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../engine/model/identity.ts";

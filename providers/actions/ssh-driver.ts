@@ -2,11 +2,11 @@
 import { orLaterBackup } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { lookAtCredentials } from "../backup/collect-credentials.ts";
-import { orLaterSnapshot } from "../backup/collect-later-snapshot.ts";
-import { flawOfDrill } from "../backup/drill/collect.ts";
+import { flawOfDrill } from "../backup/drill/apply-drill.ts";
 import { lookAtNewMachine } from "../backup/new-machine/collect.ts";
 import { archivedAuthorities } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
+import { orLaterSnapshot } from "../backup/store/stored-sets.ts";
 import { askForRoom, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { clusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe } from "../cluster/api/probe.ts";
@@ -39,7 +39,7 @@ import { lockAll } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
-import { askForBudgets } from "./drain/collect-pdbs.ts";
+import { askForBudgets } from "./collect-cluster.ts";
 import { surveyThrough } from "./etcd/collect.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {

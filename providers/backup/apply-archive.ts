@@ -29,7 +29,7 @@ import { type BackupKind, type BackupPlace, backupPlace } from "../formats/backu
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import type { Encryption } from "../remote/machine/encryption.ts";
-import { noteBackupAfterHandOver } from "./after-hand-over.ts";
+import { noteBackupAfterHandOver } from "./in-service.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
 import { type ArrivedFile, megabytes, receiveFile } from "./store/receive.ts";

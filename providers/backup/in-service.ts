@@ -60,3 +60,13 @@ export function hostsInService(world: World, change: Change): { change: Change; 
     );
   return { change: withStaying(change, stays), missed };
 }
+
+/** For each session, the hosts that it has backed up after a hand-over of the CAs. */
+const backedUp = new WeakMap<object, readonly string[]>();
+
+export function noteBackupAfterHandOver(session: object, host: string): void {
+  backedUp.set(session, [...(backedUp.get(session) ?? []), host]);
+}
+
+export const isBackedUpAfterHandOver = (session: object, host: string): boolean =>
+  backedUp.get(session)?.includes(host) === true;

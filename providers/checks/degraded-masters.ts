@@ -8,8 +8,7 @@ import {
   rejoiningMasters,
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
-import type { Judgement, PreflightCheck } from "../engine/model/check-result.ts";
-import { type MasterFault, formatFault } from "../engine/model/health/fault.ts";
+import { type Judgement, type MasterFault, type PreflightCheck, formatFault } from "../engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../engine/model/health/health.ts";
 import { nodeNameOf } from "../engine/model/identity.ts";
 import type { Change, World } from "../engine/model/world.ts";

@@ -6,7 +6,7 @@ import { editedInventory, leavesAsNode, varsOfLeaving } from "../actions/invento
 import { hostPatterns, linesNaming } from "../cluster/host/patterns.ts";
 import { type InventoryFacts, inventoryPlace } from "../cluster/inventory/facts.ts";
 import { renameCommand, straysWithHosts } from "../cluster/inventory/ignored-files.ts";
-import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/notes.ts";
+import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/files.ts";
 import {
   allWithRole,
   hasOperation,

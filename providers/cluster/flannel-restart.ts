@@ -4,7 +4,7 @@
  * Restart=on-failure would (service_enter_restart), so retries are off meanwhile.
  */
 import { escapeControls, lastLines, quote } from "../formats/text/quote.ts";
-import { atScriptEnd } from "../formats/text/signals.ts";
+import { atScriptEnd } from "../formats/text/shell-cleanup.ts";
 import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
 import { answerParts, partUtf8, scriptInParts } from "./host/framed-output.ts";
 

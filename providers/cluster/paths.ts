@@ -47,3 +47,8 @@ export const etcdUnit = "etcd";
 export const volumeFolderName = "openshift.local.volumes";
 
 export const isInVolumeFolder = (path: string): boolean => path.split("/").includes(volumeFolderName);
+
+/** The `sdn` pod deletes this file when it starts, and writes it once the network works. */
+export const sdnCniFile = "/etc/cni/net.d/80-openshift-network.conf";
+
+export const sdnStateFiles: readonly string[] = [sdnCniFile, "/etc/origin/openvswitch/conf.db"];

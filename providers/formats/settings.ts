@@ -439,3 +439,12 @@ export function declaredHosts(
   declare("balancer", Object.entries(haproxiesIn(settings)));
   return hosts;
 }
+
+export type LogIns = Readonly<Record<string, LogInSettings>>;
+
+/** Undefined for a host without settings of its own, or one that is not declared. */
+export function ownLogInOf({ masters, loadBalancers, nodes, etcd }: Settings, name: string): LogInSettings | undefined {
+  const entry: object = masters[name] ?? loadBalancers[name] ?? nodes[name] ?? etcd.hosts[name] ?? {};
+  const logIn = filterKeys({ ...entry }, (key) => key in logInFields);
+  return Object.keys(logIn).length === 0 ? undefined : logIn;
+}

@@ -2,11 +2,9 @@
  * Connects the resources to the engine and to each other. A new resource is a folder with a `resource.ts`, and a line in
  * `resourceChain`.
  */
-import { collectSdn } from "../actions/collect-sdn.ts";
-import { lookAtRoom } from "../actions/drain/collect-capacity.ts";
-import { lookAtBudgets } from "../actions/drain/collect-pdbs.ts";
+import { collectEgress, collectSdn, lookAtBudgets, lookAtRoom } from "../actions/collect-cluster.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
-import { collectEgress, collectStorage } from "../checks/dependents/collect.ts";
+import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectDueCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
 import { lookForLeftovers } from "../checks/leftovers/collect.ts";
 import { lookAtUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
@@ -21,20 +19,18 @@ import { afterReturn } from "../engine/model/returns.ts";
 import type { ChangeBasis, RemovalPlan, SharedPlanners } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
-import { askAnsible } from "./ansible-inventory/collect-ansible-check.ts";
-import { askWorkTree } from "./ansible-inventory/collect-git.ts";
+import { askAnsible, askWorkTree } from "./ansible-inventory/collect.ts";
 import { notesOnReturn, planInventoryReturn, withInventoryReturned } from "./ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { lookAtHolderArchives } from "./certificate-authority/collect.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { controllers } from "./controllers/resource.ts";
-import { planMembershipIn } from "./etcd-membership/plan-return.ts";
+import { planMembershipIn } from "./etcd-membership/plan.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
-import { planFlannelIn } from "./flannel-network/plan-return.ts";
-import { planFlannel } from "./flannel-network/plan.ts";
+import { planFlannel, planFlannelIn } from "./flannel-network/plan.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
-import { planHostsRestore } from "./hosts-file/plan-return.ts";
+import { planHostsRestore } from "./hosts-file/plan.ts";
 import { hostsFile } from "./hosts-file/resource.ts";
 import { planPoolsIn } from "./load-balancer-pool/plan-return.ts";
 import { loadBalancerPool, poolsOutputOf } from "./load-balancer-pool/resource.ts";

@@ -1,8 +1,7 @@
 /** The model's texts, read by the product's parsers. The same few texts are read thousands of times, so results are cached. */
 import { withRecentResults } from "../../providers/formats/collections.ts";
 import { type FileFacts, fileFromBytes } from "../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
-import { type FileEntry, serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { type FileEntry, HaproxyConfig, serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { haproxyPath } from "./texts.ts";
 

@@ -2,7 +2,7 @@
 import { staysOnNode } from "../../providers/actions/drain/dry-run.ts";
 import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
 import { type Budget, type Labels, selectsPod } from "../../providers/cluster/api/disruption-budgets.ts";
-import type { HostEgress } from "../../providers/cluster/api/host-egress.ts";
+import type { HostEgress } from "../../providers/cluster/api/egress.ts";
 import type { NodeMarks } from "../../providers/cluster/api/node-labels.ts";
 import { type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
 import { shortName } from "./texts.ts";

@@ -84,7 +84,7 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
     test(`${file} too`, async () => assert.match((await complaints(file, clock)).join("\n"), /syntax: .*no clock/));
   for (const file of [
     "providers/resources/node-drain/apply.ts",
-    "providers/actions/drain/collect-pdbs.ts",
+    "providers/actions/collect-cluster.ts",
     "providers/remote/lock/take-lock.ts",
   ])
     test(`not ${file}`, async () => assert.deepEqual(await complaints(file, clock), []));

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { answerFor, retirementOf } from "../../commands/documents/diagnosis.ts";
 import { isStorageServer } from "../../providers/checks/dependents/data.ts";
 import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
-import type { HostEgress } from "../../providers/cluster/api/host-egress.ts";
+import type { HostEgress } from "../../providers/cluster/api/egress.ts";
 import { type HostPath, type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
 import { Session } from "../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../providers/engine/model/step.ts";

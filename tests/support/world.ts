@@ -31,8 +31,7 @@ import {
   type HostAddresses,
   isReachable,
 } from "../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
-import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig, serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
 import { type Settings, checkSettings, declaredHosts } from "../../providers/formats/settings.ts";
@@ -45,7 +44,7 @@ import { changeBasis } from "../../providers/resources/chain.ts";
 export type Given = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
 
 const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
-/** A probe's output, in the very form of `framed-answers.ts`. */
+/** A probe's output, in the very form of `framed-output.ts`. */
 export function probed(parts: Readonly<Record<string, Given>>): string {
   const frames = Object.entries(parts).map(([name, given]) => frameOf(name, given));
   return `\n${btoa(`${mark}\n${frames.join("")}\n${mark} end`)}\n`;

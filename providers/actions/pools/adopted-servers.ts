@@ -6,7 +6,7 @@ import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { fileWithText, isReachable } from "../../formats/facts.ts";
-import { HaproxyConfig, apiLines } from "../../formats/haproxy/config.ts";
+import { HaproxyConfig, apiLines } from "../../formats/haproxy/edit.ts";
 import { addHostServers } from "../../formats/haproxy/new-servers.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 

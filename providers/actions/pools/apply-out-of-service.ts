@@ -8,9 +8,9 @@ import {
   serviceEdits,
   switchableLines,
 } from "../../cluster/haproxy/server-state.ts";
+import { balancerTurns } from "../../engine/lifecycle/declared-resources.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { permitChange } from "../../engine/lifecycle/step-context.ts";
-import { balancerTurns } from "../../engine/model/balancer-order.ts";
 import { acknowledgedSections, identityAtBalancer } from "../../engine/model/pools.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/refusal.ts";

@@ -26,8 +26,14 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { type FileReplacement, ifReachable, isReachable } from "../../formats/facts.ts";
-import { type HaproxyConfig, apiLines, isApiLine } from "../../formats/haproxy/config.ts";
-import { dropHostServers, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import {
+  type HaproxyConfig,
+  apiLines,
+  dropHostServers,
+  hostServerEntries,
+  isApiLine,
+  serverEntries,
+} from "../../formats/haproxy/edit.ts";
 import { templatesIn } from "../../formats/haproxy/other-routes.ts";
 import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { addressPart } from "../../formats/haproxy/servers.ts";

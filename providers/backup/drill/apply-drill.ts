@@ -5,6 +5,7 @@ import { requireAuthorities } from "../../cluster/drill/certificates.ts";
 import { type CountedObjects, countingSeconds, objectsProbe, parseObjects } from "../../cluster/drill/objects.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
@@ -14,6 +15,7 @@ import type { DecryptionOptions } from "../store/open-archive.ts";
 import { storedBackups } from "../store/stored-sets.ts";
 import { type BootOrder, bootBackups } from "./apply-boot.ts";
 import { type ProgramSources, programsInFolder, programsOfCluster } from "./apply-programs.ts";
+import { inSandbox } from "./apply-sandbox.ts";
 import { keepDrill } from "./collect-last-drills.ts";
 import { type ProvedBackup, openForBoot, proveBackup } from "./collect-set.ts";
 import { type BootedSet, type DrillReport, certificateEndsOf, drillSummaryOf, lacksOf } from "./report.ts";
@@ -166,4 +168,15 @@ async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedOb
     first ??= objects;
   }
   return first ?? { unreachable: "no master is declared" };
+}
+
+/** Why this machine cannot do a drill; undefined when it can. */
+export async function flawOfDrill({ backup: { programs } }: Settings): Promise<string | undefined> {
+  try {
+    const files = programs === undefined ? {} : (await programsInFolder(programs)).files;
+    await inSandbox({ bytes: 2 ** 20, addresses: [], programs: files }, () => Promise.resolve());
+    return undefined;
+  } catch (error) {
+    return `backup.drill: ${messageOf(error)}`;
+  }
 }

@@ -2,8 +2,7 @@
 import { manifestPaths } from "../../cluster/archive/master-files.ts";
 import { isHomeKubeconfig } from "../../cluster/credentials/paths.ts";
 import { pathsBeyond } from "../../cluster/master/pod-mounts.ts";
-import { masterPaths } from "../../cluster/paths.ts";
-import { sdnStateFiles } from "../../cluster/sdn-files.ts";
+import { masterPaths, sdnStateFiles } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

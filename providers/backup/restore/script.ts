@@ -7,7 +7,7 @@ import { tarAttributesShell } from "../../cluster/archive/shell.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
 import { type FileDifference, type FileOnHost, restoreFileNames } from "./compare.ts";
 
 /** In front of every path; empty on a real host. No trailing slash, resolved. */

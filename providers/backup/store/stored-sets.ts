@@ -2,12 +2,13 @@
 import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
-import type { StoredFile } from "../../engine/lifecycle/probes.ts";
+import type { StoredFile, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import { type BackupKind, backupRunIn } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
 import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
+import type { Rehearsal, SnapshotRecord } from "../snapshot-record.ts";
 import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 
 const namesIn = (folder: string): Promise<string[]> =>
@@ -103,4 +104,17 @@ export async function successorOfLost<T extends z.infer<typeof storedFileSchema>
     if (data !== undefined && (await archiveState({ ...data, archive })) === "there") return { ...data, archive };
   }
   return undefined;
+}
+
+const snapshotManifest = storedFileSchema.extend({
+  revision: z.string(),
+  keys: z.number(),
+  liveKeys: z.number(),
+  rehearsal: z.custom<Rehearsal>((value) => typeof value === "object" && value !== null),
+  v2: storedFileSchema.omit({ takenAt: true }).extend({ archive: z.string() }).nullable(),
+});
+
+export async function orLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
+  const later = await successorOfLost(record, "etcd-snapshot", snapshotManifest, record.v2 ? [record.v2] : []);
+  return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }

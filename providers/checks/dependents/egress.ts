@@ -1,7 +1,12 @@
 /** Egress IPs. The SDN deletes a HostSubnet with its Node, and drops the traffic of a project whose IP no Node hosts. */
 import { firstFew } from "../../actions/drain/dry-run.ts";
-import type { EgressFacts, EgressProject, HostSubnet } from "../../cluster/api/egress.ts";
-import { type HostEgress, patchSubnetWords } from "../../cluster/api/host-egress.ts";
+import {
+  type EgressFacts,
+  type EgressProject,
+  type HostEgress,
+  type HostSubnet,
+  patchSubnetWords,
+} from "../../cluster/api/egress.ts";
 import { ocCommand } from "../../cluster/commands.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import type { Dependent, Dependents, Loss } from "../../engine/model/dependent.ts";

@@ -6,8 +6,7 @@ import { shortNames } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { findRestorations } from "./restorations.ts";
-import { judgeEntries } from "./verdicts.ts";
+import { findRestorations, judgeEntries } from "./verdicts.ts";
 
 type Reasons = readonly (readonly [name: string, reason: string])[];
 

@@ -1,14 +1,15 @@
 /** Decides, for each declared host, which entries of the retired hosts are deleted and which are kept. */
 import type { SearchedHostsFile } from "../../cluster/host/hosts-file.ts";
 import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts";
-import { addressInChange } from "../../engine/model/change-hosts.ts";
+import { addressInChange, returningHosts } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
+import { editOfHostFile } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
-import { type FileFacts, isReachable } from "../../formats/facts.ts";
-import { type HostsEntry, parseHostsEntries } from "../../formats/hosts-file.ts";
+import { type FileFacts, type FileReplacement, isReachable } from "../../formats/facts.ts";
+import { type HostsEntry, parseHostsEntries, withRestoredEntries } from "../../formats/hosts-file.ts";
 import { withUncleanedLeaving } from "./due.ts";
 import { entryOwners } from "./entry-owners.ts";
 
@@ -88,4 +89,21 @@ function findRemainingReference(
     return lines.some((line) => !removed.includes(line));
   });
   return remaining && `${remaining.path} still uses that name`;
+}
+
+/** By declared host: the edit that restores the entries, or why the file may lack them afterwards. */
+export function findRestorations(world: World, change: Change): Record<string, FileReplacement | string> {
+  const { hostsRestore = {} } = world;
+  if (Object.keys(hostsRestore).length === 0) return {};
+  const ownerOf = entryOwners(world, change);
+  return mapValues(hostsRestore, (facts, host) => {
+    if (!isReachable(facts)) return "the host did not answer";
+    const edit = editOfHostFile(host, facts.file, (before) =>
+      Object.keys(returningHosts(change)).reduce(
+        (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),
+        before,
+      ),
+    );
+    return edit && (facts.readOnly ?? edit);
+  });
 }

@@ -12,7 +12,7 @@ import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import { archiveDue, asJoining, ownMasterConfig, retiredWhen, withoutLostMember } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
-import { differingSettings } from "../../formats/master-config-diff.ts";
+import { differingSettings } from "../../formats/master-config.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";

@@ -1,5 +1,5 @@
 /** Compares masters with each other. What most of them have counts as current. */
-import { type FileItemName, type ItemName, comparedItems } from "../../cluster/master/compared-items.ts";
+import { type FileItemName, type ItemName, comparedItems } from "../../cluster/master/configured-files.ts";
 import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";

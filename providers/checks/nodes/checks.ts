@@ -1,4 +1,4 @@
-/** May these nodes leave? What holds for masters too is judged in `drain.ts` and `room.ts`. */
+/** May these nodes leave? What holds for masters too is judged in `drain.ts` and `capacity.ts`. */
 import { isRouterPod } from "../../actions/drain/capacity.ts";
 import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";

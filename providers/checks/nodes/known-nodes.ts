@@ -3,13 +3,12 @@ import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { NodeBinding } from "../../engine/ledger/ledger.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
 import { ownNodeName } from "../../engine/model/foreign-machines.ts";
-import { ownLogInOf } from "../../engine/model/logins.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { isAddress } from "../../formats/settings.ts";
+import { isAddress, ownLogInOf } from "../../formats/settings.ts";
 
 /** The cluster's Nodes by their own names, and by every name and address that they have. */
 export interface NodeIndex {

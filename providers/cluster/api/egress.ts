@@ -1,7 +1,7 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
+import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
 import { scriptInParts } from "../host/framed-output.ts";
-import { type HostEgress, egressAddressForm } from "./host-egress.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsByKindFormat } from "./rows.ts";
 
@@ -61,3 +61,23 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
     projects: rows("egress", parseProject, ["NetNamespace"]).filter(({ egressIPs }) => egressIPs.length > 0),
   };
 }
+
+/** An IP address or a CIDR. */
+export const egressAddressForm = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
+
+const addressesSchema = z.array(z.string().regex(egressAddressForm)).readonly();
+
+export const hostEgressSchema = z.object({ egressIPs: addressesSchema, egressCIDRs: addressesSchema });
+
+export type HostEgress = z.infer<typeof hostEgressSchema>;
+
+/** The arguments of `oc` that replace these fields of a HostSubnet. */
+export const patchSubnetWords = (node: string, fields: Partial<HostEgress>): string[] => [
+  "patch",
+  "hostsubnet",
+  node,
+  "--type",
+  "merge",
+  "-p",
+  JSON.stringify(fields),
+];

@@ -1,4 +1,5 @@
 /** Reads what `clusterProbe` prints. */
+import type { Unreachable } from "../../formats/facts.ts";
 import { partInBrief, partLines } from "../host/facts.ts";
 import { type AnswerPart, answerParts } from "../host/framed-output.ts";
 import { type Leases, type Renewals, leasesFrom, renewalsFrom } from "./leases.ts";
@@ -137,3 +138,19 @@ export const renewalsIn = (parts: ReadonlyMap<string, AnswerPart>): Renewals => 
 /** The same for all pods of one controller. */
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
   `${pod.namespace}/${pod.owner}/${pod.controller}`;
+
+export interface ClusterBefore {
+  /** Node → was it Ready? Absent: nobody could say yet. */
+  readonly nodes?: Readonly<Record<string, boolean>>;
+  /** Pods of hosts that leave. */
+  readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
+}
+
+/** What was seen first stays, whatever is seen later. */
+export function withFirstSeen(before: ClusterBefore, cluster: ClusterFacts | Unreachable): ClusterBefore {
+  if ("unreachable" in cluster) return before;
+  const readiness =
+    cluster.nodes.length === 0 ? undefined : cluster.nodes.map(({ name, ready }) => [name, ready] as const);
+  const nodes = before.nodes ?? (readiness && Object.fromEntries(readiness));
+  return { ...(nodes && { nodes }), pods: { ...cluster.pods, ...before.pods } };
+}

@@ -1,5 +1,5 @@
 /** What `oc` finds around it on a master. It keeps the API's groups below HOME: finding them costs more than a question. */
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
 import { runCacheCheck, runCachePath } from "../../remote/lock/run-cache.ts";
 import { masterPaths } from "../paths.ts";
 

@@ -74,7 +74,7 @@ function contentHash(index: Index, path: string, depth = 0): string {
   return entry.type === "link" ? contentHash(index, entry.target ?? "", depth + 1) : "";
 }
 
-/** The digest that `tree` of authority-shell.ts prints on the host, and the archive's members that make it. */
+/** The digest that `tree` of ca-shell.ts prints on the host, and the archive's members that make it. */
 function treeOf(index: Index, root: string): { digest: string; members: string[] } {
   const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => index.has(path));
   const inside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));

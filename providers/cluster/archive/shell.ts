@@ -4,9 +4,8 @@
  * when the copies here and on the host are verified.
  */
 import type { BackupPlace } from "../../formats/backup-names.ts";
-import { flushShell } from "../../formats/text/flush.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** Files of a killed run. We hold the cluster's lock, so no other run is still writing them; this one may be. */
 const unfinishedFiles = ["work", "part"].map(

@@ -6,7 +6,7 @@
  */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
 import type { RehearsalPrograms } from "./binaries.ts";
 
 export interface RehearsalScriptOptions extends RehearsalPrograms {

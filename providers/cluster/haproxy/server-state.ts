@@ -8,8 +8,15 @@ import {
   usualApiPort,
 } from "../../formats/addresses.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
-import { type HaproxyConfig, apiLines, isApiLine } from "../../formats/haproxy/config.ts";
-import { type FileEntry, disableHostServers, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import {
+  type FileEntry,
+  type HaproxyConfig,
+  apiLines,
+  disableHostServers,
+  hostServerEntries,
+  isApiLine,
+  serverEntries,
+} from "../../formats/haproxy/edit.ts";
 import { type ServerStats, isServing } from "../../formats/haproxy/stats.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";

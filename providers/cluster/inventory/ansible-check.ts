@@ -2,7 +2,7 @@
 import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
 import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
 import type { InventoryFacts } from "./facts.ts";
 

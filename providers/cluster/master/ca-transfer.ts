@@ -4,9 +4,8 @@
  * on stderr says why. Keys stay in 0700 folders and out of every argument.
  */
 import type { Role } from "../../formats/roles.ts";
-import { flushShell } from "../../formats/text/flush.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd, flushShell } from "../../formats/text/shell-cleanup.ts";
 import type { AuthorityName } from "../archive/archived-ca.ts";
 import { tarAttributesShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";

@@ -1,6 +1,7 @@
-/** What an API that does not come back said last, in a line or two that may be shown. */
+/** Explains why a restarted API does not answer: its last log lines, and the kubelet's back-off. */
 import { maskLine } from "../../formats/text/mask.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
+import { nodeServiceUnits } from "../paths.ts";
 
 /** Lines of its log that are looked through: a container that cannot start says why at its end. */
 const linesOfLog = 20;
@@ -35,3 +36,30 @@ export const isNews = (words: string, previous: string): boolean =>
     (errorSigns.some((sign) => sign.test(words)) && withoutNumbers(words) !== withoutNumbers(previous)));
 
 const withoutNumbers = (words: string): string => words.replace(/\d+/g, "");
+
+export interface RestartRequest {
+  readonly method: "new pod" | "master-restart";
+  /** When it was made, in seconds since the epoch by the host's clock. */
+  readonly time: number;
+  /** What `master-restart` has reported. */
+  readonly remark: string;
+}
+
+/** Prints the back-offs of the API's container that the kubelet has logged since then. */
+export const backOffsScript = (since: number): string =>
+  sh`timeout 10 journalctl -q --no-pager -o cat --since ${`@${since}`} ${nodeServiceUnits.flatMap((unit) => ["-u", unit])} 2>/dev/null |
+grep -aioE 'back-off [0-9ms]+ restarting failed container=api pod=master-api-' | cut -d ' ' -f 2 | uniq | tail -n 20`;
+
+/** In seconds, in the order in which they occurred. */
+export const parseBackOffs = (stdout: string): number[] =>
+  stdout.split("\n", 20).flatMap((line) => {
+    const [, minutes = "0", seconds] = /^(?:(\d{1,2})m)?(\d{1,3})s$/.exec(line) ?? [];
+    return seconds === undefined ? [] : [Number(minutes) * 60 + Number(seconds)];
+  });
+
+/** `master-restart` causes one back-off by itself. Any other shows that the container has exited again. */
+export const hasCrashed = ({ method }: RestartRequest, backOffs: readonly number[]): boolean =>
+  backOffs.length > (method === "master-restart" ? 1 : 0);
+
+/** A fatal error of klog, or a panic of Go. */
+export const isFatal = (logLine: string): boolean => /^F\d{4} |\bpanic: /.test(logLine);

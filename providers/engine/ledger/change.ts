@@ -2,7 +2,7 @@
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
-import { declaredHosts } from "../../formats/settings.ts";
+import { declaredHosts, ownLogInOf } from "../../formats/settings.ts";
 import {
   type ChangeHost,
   type HostOperations,
@@ -14,7 +14,6 @@ import {
   removedMembers,
   retiredMasters,
 } from "../model/change-hosts.ts";
-import { ownLogInOf } from "../model/logins.ts";
 import { withNamesOfNodes } from "../model/nodes.ts";
 import type { Change, ChangeBasis } from "../model/world.ts";
 import {

@@ -6,7 +6,7 @@ import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./
 
 export interface DecisionFacts {
   readonly world: World;
-  /** The change for which the world was collected: see `look-survey.ts`. */
+  /** The change for which the world was collected: see `preflight/collect.ts`. */
   readonly survey: Change;
   /** The transcript shows that the last `up` did not reach its end. Only read for inherited operations. */
   readonly wasInterrupted: boolean;

@@ -1,6 +1,6 @@
 /** One record per host: how it is declared, who it is, and its operations. The state stores it; docs/state.md explains it. */
 import { z } from "zod";
-import { hostEgressSchema } from "../../cluster/api/host-egress.ts";
+import { hostEgressSchema } from "../../cluster/api/egress.ts";
 import { nodeMarksSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";

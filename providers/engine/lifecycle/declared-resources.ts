@@ -1,7 +1,6 @@
 /** The resources of a stack and their inputs, as the configuration declares them. */
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
-import { balancerTurns } from "../model/balancer-order.ts";
 import { type Inputs, resourceLabel } from "../model/inputs.ts";
 
 /** The part of a resource's definition that says how it appears in a stack. */
@@ -76,4 +75,23 @@ export function allBefore(chain: KindsOfStack, settings: Settings, label: string
   for (const known of earlier) for (const other of order.get(known) ?? []) earlier.add(other);
   const labels = declaredResources(chain, settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
   return labels.filter((other) => earlier.has(other));
+}
+
+/**
+ * The first one goes alone: it proves the change before any other meets it. The haproxies behind it go together, but
+ * for one that is restarted, which is away meanwhile. An administrator's own commands never run beside each other.
+ * @returns their names, turn by turn
+ */
+export function balancerTurns(names: readonly string[], { loadBalancers }: Settings): string[][] {
+  const isSociable = (name: string | undefined): boolean => {
+    const entry = loadBalancers[name ?? ""];
+    return entry?.kind === "haproxy" && !entry.restart;
+  };
+  const turns: string[][] = [];
+  for (const name of names) {
+    const last = turns.length > 1 ? turns.at(-1) : undefined;
+    if (last !== undefined && isSociable(name) && isSociable(last[0])) last.push(name);
+    else turns.push([name]);
+  }
+  return turns;
 }

@@ -11,8 +11,7 @@ import {
   stayingMasters,
   staysAs,
 } from "../model/change-hosts.ts";
-import type { Judgement } from "../model/check-result.ts";
-import { type MasterFault, formatFault } from "../model/health/fault.ts";
+import { type Judgement, type MasterFault, formatFault } from "../model/check-result.ts";
 import { findMasterFaults } from "../model/health/health.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";

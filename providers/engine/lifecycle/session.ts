@@ -1,10 +1,10 @@
 /** What all resources of a run share: the configuration, the connections, the facts, and the lock. */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
-import { withFirstSeen } from "../../cluster/api/initial-state.ts";
+import { withFirstSeen } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
-import type { LogInSettings, Settings } from "../../formats/settings.ts";
+import { type LogInSettings, type Settings, ownLogInOf } from "../../formats/settings.ts";
 import { armFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
@@ -27,7 +27,6 @@ import {
   returningHosts,
   stayingAs,
 } from "../model/change-hosts.ts";
-import { ownLogInOf } from "../model/logins.ts";
 import { type LearntFacts, nothingLearnt } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
 import type { Change, ChangeBasis, ExtraFacts, World } from "../model/world.ts";

@@ -1,5 +1,5 @@
 /** The hosts of a change, one record for each, and the questions that planners ask about them. */
-import type { HostEgress } from "../../cluster/api/host-egress.ts";
+import type { HostEgress } from "../../cluster/api/egress.ts";
 import type { NodeMarks } from "../../cluster/api/node-labels.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";

@@ -1,7 +1,6 @@
-/** The result of one of Preflight's checks. */
+/** The result of one of Preflight's checks, and the faults of a master that it can report. */
 import type { HostAddresses } from "../../formats/facts.ts";
 import { Refusal, Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
-import type { MasterFault } from "./health/fault.ts";
 import type { Change, World } from "./world.ts";
 
 export interface Judgement {
@@ -49,3 +48,18 @@ export function refusalsFrom(ask: () => unknown): Refusal[] {
     throw error;
   }
 }
+
+export const healthParts = ["host", "api", "controllers", "member", "node", "pool", "endpoints", "sdn"] as const;
+export type HealthPart = (typeof healthParts)[number];
+
+export interface MasterFault {
+  readonly master: string;
+  readonly part: HealthPart;
+  /** A sentence that names the master. */
+  readonly problem: string;
+  readonly fix: string;
+}
+
+export type PartFault = Pick<MasterFault, "problem" | "fix">;
+
+export const formatFault = ({ problem, fix }: PartFault): string => `${problem}: ${fix}`;

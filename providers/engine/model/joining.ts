@@ -1,6 +1,6 @@
 /** How a master that joins etcd, comes back or is adopted is written into the lists of members and masters. */
 import { applyPatch, structuredPatch } from "diff";
-import { masterPaths } from "../../cluster/paths.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketed, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../../formats/etcd/conf.ts";
@@ -56,7 +56,7 @@ export function clientUrlBeside(
   // its certificate is valid for the member's name, and for the address
   const called = joiningMember(name, world, change).name;
   const isByName = !isIpLiteral(like.host) && isAddressOf(identityOf(name, change), called) && isHostName(called);
-  return `https://${isByName ? called : bracketed(stayingHosts(change)[name]?.address ?? name)}:${like.port || "2379"}`;
+  return `https://${isByName ? called : bracketed(stayingHosts(change)[name]?.address ?? name)}:${like.port || etcdPod.port}`;
 }
 
 /** The masters whose members the lists are to have from now on. */

@@ -1,5 +1,5 @@
 /** Facts that earlier resources of a run hand to later ones. Outputs cannot carry them: a preview has none. */
-import type { ClusterBefore } from "../../cluster/api/initial-state.ts";
+import type { ClusterBefore } from "../../cluster/api/facts.ts";
 import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
 import type { Decision } from "../ledger/decision.ts";
 import type { RememberedHosts } from "./world.ts";

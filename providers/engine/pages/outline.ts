@@ -2,7 +2,7 @@
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { balancerTurns } from "../model/balancer-order.ts";
+import { balancerTurns } from "../lifecycle/declared-resources.ts";
 import {
   adoptedMasters,
   hasOperation,

@@ -3,8 +3,7 @@ import { type HostIdentity, bracketed, canonicalAddress, hostApiPort, isIpLitera
 import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type HaproxyConfig, apiLines } from "./config.ts";
-import { withoutOurMark } from "./edit.ts";
+import { type HaproxyConfig, apiLines, withoutOurMark } from "./edit.ts";
 import { withLineEnds } from "./former-positions.ts";
 import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
 import { haproxyWordValues, haproxyWords } from "./tokens.ts";

@@ -1,7 +1,7 @@
 /** Lines that send traffic to a host without being its server lines. */
 import { type HostIdentity, addressMatcher } from "../addresses.ts";
 import { maskLine } from "../text/mask.ts";
-import type { HaproxyConfig } from "./config.ts";
+import type { HaproxyConfig } from "./edit.ts";
 import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
 

@@ -1,4 +1,4 @@
-/** Spells this program's commands for messages: as a checkout runs them, or as the installed package does. */
+/** Refers to this program's commands and manual, as they are found in a checkout or in the installed package. */
 
 /** A checkout runs its sources; a package has them compiled. */
 export const isCheckout = import.meta.filename.endsWith(".ts");
@@ -14,3 +14,14 @@ export const ownCommand = (verb: string, ...words: readonly string[]): string =>
   isCheckout
     ? ["npm", "run", verb, ...(words.length === 0 ? [] : ["--", ...words])].join(" ")
     : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
+
+export interface ManualPlace {
+  /** From the root of the package. */
+  readonly page: string;
+  /** A heading of that page. */
+  readonly section?: string;
+}
+
+/** The last line of a refusal or a help. The path comes last and whole, so that it can be copied. */
+export const manualLine = ({ page, section }: ManualPlace): string =>
+  `More ${section === undefined ? "" : `under "${section}" `}in ${programRoot}/${page}`;

@@ -1,5 +1,5 @@
 /** Why something is refused: a code for each reason, and where the manual explains it. */
-import type { ManualPlace } from "./manual.ts";
+import type { ManualPlace } from "./own-command.ts";
 
 /** By the sections of `docs/refusals.md`. */
 const codesBySection = {

@@ -1,4 +1,4 @@
-import { manualLine } from "./manual.ts";
+import { manualLine } from "./own-command.ts";
 import { type RefusalCode, manualPlaceByCode } from "./refusal-codes.ts";
 
 /** What is known of a refusal besides its code and its text. */

@@ -1,7 +1,6 @@
 /** The script that replaces a file on its host. Its standard input is the new content. */
-import { flushShell } from "../../formats/text/flush.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { atScriptEnd } from "../../formats/text/signals.ts";
+import { atScriptEnd, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** Exit codes for a stop before the rename, which leaves everything as it was. */
 export const replaceStops = {

@@ -5,13 +5,13 @@ import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type MissingEntry, missingIn, namesOfEntries } from "../../engine/model/inventory.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { unlessRefused } from "../../formats/text/refusal.ts";
 import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
-import { type InventoryPlan, inventorySteps, planRemoval } from "./plan.ts";
+import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
 import { type FileWithMasters, presentAndFormerNames, puttingBack, restoreMasters, withTexts } from "./returning.ts";
 
 function isWorkingMaster(world: World, name: string, change: Change): boolean {
@@ -99,4 +99,29 @@ export function notesOnReturn(world: World, change: Change): string[] {
   const ownChanges = findOwnChanges(inventory, world, change);
   const removals = unlessRefused(() => planRemoval(inventory, world, change, ownChanges).edits) ?? [];
   return [...planReturnAfter(removals, { inventory, world, change }, ownChanges).notes];
+}
+
+export const planRemovalAndReturn: Planner = (world, change) => {
+  const { inventory } = world;
+  if (!isReachable(inventory)) return planInventory(world, change);
+  const ownChanges = findOwnChanges(inventory, world, change);
+  const out = planRemoval(inventory, world, change, ownChanges);
+  const back = planReturnAfter(out.edits, { inventory, world, change }, ownChanges);
+  const edits = mergeEdits(out.edits, back.edits);
+  return inventorySteps(inventory, { first: [...out.first, ...back.first], edits, last: out.last }, ownChanges, change);
+};
+
+/**
+ * One edit for each file, as far as both lists keep their order: that order is what lets the next run finish after a
+ * kill. Where the orders conflict, a file is edited twice.
+ * @param returns their texts include the removals
+ */
+function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedEdit[]): PlannedEdit[] {
+  const waiting = [...removals];
+  const merged = returns.flatMap((edit) => {
+    const due = waiting.splice(0, waiting.findIndex(({ path }) => path === edit.path) + 1);
+    const same = due.pop();
+    return [...due, same === undefined ? edit : { ...edit, out: same.out, doing: `${same.doing}; ${edit.doing}` }];
+  });
+  return [...merged, ...waiting];
 }

@@ -7,8 +7,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
 import { firstOfList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
-import { planRemovalAndReturn } from "./plan-both.ts";
-import { notesOnReturn } from "./plan-return.ts";
+import { notesOnReturn, planRemovalAndReturn } from "./plan-return.ts";
 import { planInventory } from "./plan.ts";
 
 export const ansibleInventory = {

@@ -1,5 +1,5 @@
 /** Reads which CAs and signers are in the archives of the hosts that take them over. */
-import { isBackedUpAfterHandOver } from "../../backup/after-hand-over.ts";
+import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
 import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";

@@ -7,7 +7,7 @@ import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master
 import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { comingMembers, joiningMember } from "../../engine/model/joining.ts";
+import { type ListReturn, comingMembers, joiningMember, listReturnStep } from "../../engine/model/joining.ts";
 import { hasMember, observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
 import {
   type ListEditor,
@@ -18,6 +18,7 @@ import {
   nobodyLeaves,
 } from "../../engine/model/planner.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
+import { asJoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
@@ -192,3 +193,15 @@ function dropFromInitialCluster(
     .map((entry) => entry.url);
   return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
 }
+
+/** Nothing is restarted: etcd reads this list only at its first start. */
+export const planMembershipIn: Planner = (world, change) =>
+  Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
+    const { file, reader } = etcdConfOf(world, host);
+    const list: ListReturn = {
+      ...initialClusterEditor(reader, world, asJoining(change)),
+      where: "ETCD_INITIAL_CLUSTER (etcd is not restarted)",
+      role: "etcd",
+    };
+    return listReturnStep(host, file, list, world, change) ?? [];
+  });

@@ -1,7 +1,8 @@
 /** Plans the snapshot of etcd, and the backups of its configuration. */
 import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { isEmptiedMaster } from "../../backup/in-service.ts";
-import { etcdConfigBackupStep } from "../../backup/plan.ts";
+import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
+import { drillProgramNames, keptProgramsFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import {
@@ -13,10 +14,10 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, stayingMasterFacts } from "../../engine/model/planner.ts";
-import type { Change, Planner } from "../../engine/model/world.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
 import { Unanswered } from "../../formats/text/refusal.ts";
-import { planDrill } from "./plan-drill.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -83,4 +84,38 @@ function describePlannedRehearsal({ settings }: Change): string {
   if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
   const where = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
   return `then restored on trial on ${where} and its keys counted`;
+}
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    drill: {
+      readonly master: string;
+      /** The masters' backups, which are a part of the set. A run takes each once, whichever resource asks first. */
+      readonly after: readonly Step<"backup">[];
+    };
+  }
+}
+
+/** A master that stays is booted: one that leaves may do so because it is broken. Without any, nothing can be booted. */
+export function planDrill(world: World, change: Change): Step[] {
+  const { drill, programs, archive } = change.settings.backup;
+  const [master] = stayingMasters(change);
+  if (!drill || master === undefined) return [];
+  const from =
+    programs === undefined
+      ? `copied from the hosts to ${archive}/${keptProgramsFolder}/ unless they are there`
+      : `from ${programs}`;
+  return [
+    {
+      do: "drill",
+      host: "this machine",
+      master,
+      after: planBackups(world, change),
+      title: `boot the snapshot and the API of ${master} from their backups, closed off; back the masters up first, if this run has not`,
+      commands: [
+        `# ${drillProgramNames.join(", ")}: ${from}`,
+        "etcdctl snapshot restore …; etcd; openshift start master api; oc get …",
+      ],
+    },
+  ];
 }

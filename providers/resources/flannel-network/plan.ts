@@ -3,7 +3,7 @@ import { flannelSteps } from "../../actions/plan-flannel.ts";
 import type { NodeFacts } from "../../cluster/master/facts.ts";
 import { hasOperation, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { clientUrlBeside, comingMembers } from "../../engine/model/joining.ts";
+import { type ListReturn, clientUrlBeside, comingMembers, listReturnStep } from "../../engine/model/joining.ts";
 import {
   type ListEditor,
   editedList,
@@ -12,11 +12,16 @@ import {
   nobodyEverLeft,
   stayingMasterFacts,
 } from "../../engine/model/planner.ts";
+import { asJoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { mapValues } from "../../formats/collections.ts";
-import { type FileFacts, isReachable } from "../../formats/facts.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { type FileFacts, type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addEndpoint, dropEndpoint } from "../../formats/flanneld.ts";
+import { type Settings, declaredHosts } from "../../formats/settings.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -73,4 +78,22 @@ export const endpointsEditor = (world: World, change: Change): ListEditor => ({
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
   const list = editedList(host, file, change, { ...endpointsEditor(world, change), coming: comingMembers(change) });
   return list && fileEditStep(host, list.edit, listEditInWords(list, "the etcd endpoints"), list.dropped);
+}
+
+export const planFlannelIn: Planner = (world, change) => {
+  const list: ListReturn = { ...endpointsEditor(world, asJoining(change)), where: "the etcd endpoints", role: "etcd" };
+  const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
+  return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
+};
+
+/** A node is not retired before an `up` has learnt who it is. @param listed the nodes of that state */
+export function refuseUnlearntNodes(listed: HostAddresses, settings: Settings): Refusal[] {
+  const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
+  const words = new Set(declared.map(canonicalAddress));
+  const missing = Object.entries(listed).flatMap(([name, address]) =>
+    [name, address].some((word) => words.has(canonicalAddress(word))) ? [] : [name],
+  );
+  if (!settings.retireNodes || missing.length === 0) return [];
+  const text = `${firstOfList(missing, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
+  return [new Refusal("node-unlearnt", text)];
 }

@@ -9,8 +9,7 @@ import { countedNoun } from "../../engine/pages/layout.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
-import { flannelNotWell, planFlannel, unreachableNodes } from "./plan.ts";
-import { refuseUnlearntNodes } from "./unrecorded-nodes.ts";
+import { flannelNotWell, planFlannel, refuseUnlearntNodes, unreachableNodes } from "./plan.ts";
 
 export const flannelNetwork = {
   type: "FlannelNetwork",

@@ -1,8 +1,8 @@
-/** Plans the deletion of the retired hosts' entries from /etc/hosts. */
-import { judgeEntries } from "../../checks/hosts-file/verdicts.ts";
+/** Plans to delete the retired hosts' entries from /etc/hosts, and to put a returning master's back. */
+import { findRestorations, judgeEntries } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { hostsCleanedLine } from "../../engine/ledger/ends.ts";
-import { stayingMasters, uncleanedHosts } from "../../engine/model/change-hosts.ts";
+import { returningHosts, stayingMasters, staysAs, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { fileEditStep } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
@@ -41,3 +41,14 @@ function planRecord({ hostsCleanup }: World, change: Change): Step[] {
   const title = `record in ${masterPaths.finished} on every master that /etc/hosts was cleaned up for ${firstOfList(ready, 5)}`;
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }
+
+/** The control plane needs the name, so only a node may be left behind. */
+export const planHostsRestore: Planner = (world, change) => {
+  const title = `put back the entries of ${Object.keys(returningHosts(change)).join(", ")}`;
+  const steps = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Step[] => {
+    if (typeof edit === "string") return [];
+    const step = fileEditStep(host, edit, title, []);
+    return [staysAs(host, change, "master", "etcd", "balancer") ? step : { ...step, apart: true }];
+  });
+  return [...steps.filter(({ apart }) => !apart), ...steps.filter(({ apart }) => apart)];
+};

@@ -1,8 +1,8 @@
 /** Makes the kubelet restart a master's API: by a new pod if the manifest can be edited, otherwise by `master-restart`. */
 import { posix } from "node:path";
 import { restartApiCommand } from "../../cluster/commands.ts";
+import type { RestartRequest } from "../../cluster/master/crash-log.ts";
 import { apiManifestPath, restartValue, withRestartAnnotation } from "../../cluster/master/restart-annotation.ts";
-import type { RestartRequest } from "../../cluster/master/slow-start.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange } from "../../engine/lifecycle/step-context.ts";

@@ -3,17 +3,19 @@ import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
 import { renewalsIn } from "../../cluster/api/facts.ts";
+import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
-import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/watched-leases.ts";
 import { answerParts } from "../../cluster/host/framed-output.ts";
-import { isNews, lastWordsIn, lastWordsScript } from "../../cluster/master/crash-log.ts";
 import {
   type RestartRequest,
   backOffsScript,
   hasCrashed,
   isFatal,
+  isNews,
+  lastWordsIn,
+  lastWordsScript,
   parseBackOffs,
-} from "../../cluster/master/slow-start.ts";
+} from "../../cluster/master/crash-log.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import {
   askForOutput,

@@ -2,7 +2,7 @@
 import { probeSdnPods } from "../../cluster/api/collect.ts";
 import { sdnNamespace } from "../../cluster/api/sdn.ts";
 import { kubeletQueryCommand } from "../../cluster/commands.ts";
-import { sdnCniFile } from "../../cluster/sdn-files.ts";
+import { sdnCniFile } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";

@@ -3,9 +3,8 @@ import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egres
 import { moveManifestBack } from "../../actions/static-pods/apply.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
 import { probeEgress } from "../../cluster/api/collect.ts";
-import type { EgressFacts } from "../../cluster/api/egress.ts";
+import { type EgressFacts, patchSubnetWords } from "../../cluster/api/egress.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
-import { patchSubnetWords } from "../../cluster/api/host-egress.ts";
 import { masterLogsCommand, ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";

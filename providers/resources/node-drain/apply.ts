@@ -1,6 +1,6 @@
 /** Drains a node, reports what it waits for, and names what blocks it. */
 import { PassThrough } from "node:stream";
-import { askForBudgets } from "../../actions/drain/collect-pdbs.ts";
+import { askForBudgets } from "../../actions/collect-cluster.ts";
 import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "../../actions/drain/dry-run.ts";
 import { nodeStanding, nodeStandingInWords } from "../../actions/drain/node-status.ts";
 import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";

@@ -1,5 +1,5 @@
 /** The Node of a leaving host is deleted, and stays away. */
-import { noteHeartbeats } from "../../actions/collect-heartbeats.ts";
+import { noteHeartbeats } from "../../actions/collect-cluster.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { disableService, hostOfChange, queryNodes } from "../../engine/lifecycle/step-context.ts";

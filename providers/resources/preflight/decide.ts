@@ -1,7 +1,7 @@
 /** Decides the operations of a run, once, from the ledger, the configuration and the facts. */
 import { decideMembers } from "../../checks/etcd/member-changes.ts";
 import { releaseIdentities } from "../../checks/host-identities.ts";
-import { resumeInherited, unclearOperations } from "../../checks/inherited.ts";
+import { resumeInherited, unclearOperations } from "./inherited.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
 import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/departures.ts";
 import { decideLateReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";

@@ -3,7 +3,7 @@
  * create/update touch nothing on the hosts. It never repairs.
  */
 import { withRememberedEgress } from "../../actions/remembered-egress.ts";
-import { resumedRetirements, withRecordedDependents } from "../../checks/dependents.ts";
+import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
 import { refuseDeclaredAgain } from "../../checks/list-of-masters/changed-list.ts";

@@ -8,7 +8,7 @@ import { checkBackupRoom } from "../../checks/backups-and-room.ts";
 import { checkRoom } from "../../checks/capacity.ts";
 import { checkAuthorities } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
-import { checkDependents, checkReturningEgress } from "../../checks/dependents.ts";
+import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
 import { checkDrains, checkNodeServices } from "../../checks/drain.ts";
 import { checkJoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "../../checks/etcd/members.ts";

@@ -1,13 +1,18 @@
-/** The final report: looks at the retired host once more, and shows and keeps the result. Changes nothing. */
+/** Verifies that the cluster works as before, and reports on each retired host. It changes nothing. */
+import { askForProof } from "../../actions/collect-cluster.ts";
 import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
-import { recordedDependents } from "../../engine/model/change-hosts.ts";
+import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { hostNamesOf, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
+import type { ClusterProof } from "../../engine/pages/end-page.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { ownValue } from "../../formats/collections.ts";
+import { mostProofSeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
+import { type Trouble, addAnswer, noProgress, troublesOf } from "./regressions.ts";
 
 /** Never fails for the host: one that cannot be asked is reported as such. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
@@ -29,4 +34,44 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
   });
   for (const line of renderReport(step.host, record)) context.say(line);
   return record;
+}
+
+/** Seconds between two questions: leases are renewed every 2, kubelets are heard every 10. */
+const secondsBetweenAnswers = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
+
+export async function proveCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterProof> {
+  const { learnt, change } = context;
+  const names = new Map(
+    Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
+  );
+  const masters = stayingMasters(change);
+  const started = Date.now();
+  let [proof, questions] = [{ ...noProgress, first: learnt.heard }, 0];
+  const troubles = await waitForAnswer(
+    context,
+    "the cluster goes on as before",
+    mostProofSeconds,
+    async () => {
+      // the masters take turns, in case one of them cannot answer
+      const facts = await askForProof(context, masters[questions++ % masters.length] ?? step.host);
+      const now = Date.now() / 1000;
+      const elapsed = now - started / 1000;
+      proof = addAnswer(proof, facts, now);
+      const current: Trouble[] = troublesOf(facts, proof, now, {
+        before: learnt.before,
+        leaving: Object.keys(leavingAs(withLeavingNodes(change), "node")),
+        declared: (node) => names.get(node) ?? node,
+        since: step.since,
+        elapsed,
+      });
+      // end before `waitForAnswer` would call it a failure
+      return elapsed >= mostProofSeconds - 1 || !current.some(({ passes }) => passes)
+        ? { done: current.map(({ says }) => says) }
+        : { seen: current.map(({ says }) => says).join("; ") };
+    },
+    secondsBetweenAnswers,
+  );
+  for (const line of troubles) context.say(line);
+  if (troubles.length === 0) context.say("every Node is Ready, the controllers are led, and no moved pod waits");
+  return { troubles };
 }

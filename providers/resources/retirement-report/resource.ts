@@ -12,10 +12,8 @@ import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { hostsInBrief } from "../../engine/pages/outline.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
-import { reportRetirement } from "./apply.ts";
-import { planReport } from "./plan.ts";
-import { proveCluster } from "./verification/apply.ts";
-import { planProof } from "./verification/plan.ts";
+import { proveCluster, reportRetirement } from "./apply.ts";
+import { planProof, planReport } from "./plan.ts";
 
 export const retirementReport = {
   type: "RetirementReport",

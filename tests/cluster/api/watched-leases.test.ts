@@ -1,8 +1,12 @@
 /** Leases that are renewed, whatever the clocks of their holders say. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Renewals } from "../../../providers/cluster/api/leases.ts";
-import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../../providers/cluster/api/watched-leases.ts";
+import {
+  type Renewals,
+  type WatchedLeases,
+  unrenewedLeases,
+  watchLeases,
+} from "../../../providers/cluster/api/leases.ts";
 
 const [manager, scheduler] = ["kube-controller-manager", "kube-scheduler"];
 const by = (holder: string, renewed: string) => ({ holder, renewed });

@@ -1,6 +1,6 @@
 /**
  * When certificates end: the question by the real sh, the reader, and what Preflight makes of it is in
- * `etcd-membership/health.test.ts`.
+ * `actions/etcd/health.test.ts`.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

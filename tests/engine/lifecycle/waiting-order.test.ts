@@ -3,10 +3,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { requireWholeRun } from "../../../providers/engine/lifecycle/approval.ts";
-import { declaredResources, waitingOrder } from "../../../providers/engine/lifecycle/declared-resources.ts";
+import {
+  balancerTurns,
+  declaredResources,
+  waitingOrder,
+} from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
-import { balancerTurns } from "../../../providers/engine/model/balancer-order.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
 import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";

@@ -1,9 +1,9 @@
 /** haproxy's configuration as one text. */
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import {
   type FileEntry,
   type FilePlace,
+  HaproxyConfig,
   type ServerEntry,
   type ServerPlace,
   disableHostServers,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, it } from "node:test";
-import { flushShell } from "../../../providers/formats/text/flush.ts";
+import { flushShell } from "../../../providers/formats/text/shell-cleanup.ts";
 import { replaceScript } from "../../../providers/remote/host/replace-script.ts";
 import { PlayedHost, real, shells } from "../../support/fake-host.ts";
 

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { atScriptEnd } from "../../../providers/formats/text/signals.ts";
+import { atScriptEnd } from "../../../providers/formats/text/shell-cleanup.ts";
 import { waitForFile } from "../../remote/until.ts";
 
 const signalsFolder = mkdtempSync(join(tmpdir(), "signals-"));

@@ -19,7 +19,7 @@ import { deafPort } from "../../../lab/ports.ts";
 import { probeMachine } from "../../../providers/cluster/host/collect.ts";
 import type { LogInSettings } from "../../../providers/formats/settings.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
-import { atScriptEnd } from "../../../providers/formats/text/signals.ts";
+import { atScriptEnd } from "../../../providers/formats/text/shell-cleanup.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";

@@ -24,7 +24,7 @@ import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { addressesOf, asNodes } from "../../../providers/formats/roles.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askWorkTree } from "../../../providers/resources/ansible-inventory/collect-git.ts";
+import { askWorkTree } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { inventoryText, master, removalPlanOf } from "../../support/world.ts";

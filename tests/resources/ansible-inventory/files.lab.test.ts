@@ -39,7 +39,7 @@ import { messageOf } from "../../../providers/formats/text/refusal.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
+import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { judgeInTexts as judge } from "../../support/preflight.ts";
 import { inventoryText, removalPlanOf } from "../../support/world.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
+import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { inventoryText } from "../../support/world.ts";
 import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
 

@@ -13,7 +13,7 @@ import { filterKeys } from "../../../providers/formats/collections.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import type { Role } from "../../../providers/formats/roles.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
+import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";

@@ -27,7 +27,7 @@ import type { Session, StepContext } from "../../../providers/engine/lifecycle/s
 import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/edit.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
@@ -95,7 +95,7 @@ const at = (path: string): string => join(root(), path);
 const there = (paths: object): string[] => Object.keys(paths).filter((path) => existsSync(at(path)));
 const archive = (): string => host.at("archive", name, `${name}-20261123-101500-abc123.tar.gz`);
 
-/** An archive with its manifest, as `master-backup/apply.ts` writes it. */
+/** An archive with its manifest, as `backup/apply-archive.ts` writes it. */
 function archived(files: Readonly<Record<string, string>>, more: object = {}, file = archive()): void {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, `archive of ${Object.keys(files).join()}`);

@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { noteHeartbeats } from "../../../providers/actions/collect-heartbeats.ts";
-import { withFirstSeen } from "../../../providers/cluster/api/initial-state.ts";
+import { noteHeartbeats } from "../../../providers/actions/collect-cluster.ts";
+import { withFirstSeen } from "../../../providers/cluster/api/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
-import { proveCluster } from "../../../providers/resources/retirement-report/verification/apply.ts";
-import { planProof } from "../../../providers/resources/retirement-report/verification/plan.ts";
+import { proveCluster } from "../../../providers/resources/retirement-report/apply.ts";
+import { planProof } from "../../../providers/resources/retirement-report/plan.ts";
 import { withPlayedClock } from "../../support/fake-clock.ts";
 import {
   type Given,

@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
 import { sealedValue, usedVariables } from "../../../formats/inventory/variables.ts";
 import { sh } from "../../../formats/text/quote.ts";
-import { atScriptEnd } from "../../../formats/text/signals.ts";
+import { atScriptEnd } from "../../../formats/text/shell-cleanup.ts";
 import { answerParts, partUtf8, scriptInParts } from "../../host/framed-output.ts";
 import { ansibleTimeout } from "../ansible-check.ts";
 

@@ -1,6 +1,6 @@
 /** Finds and reads the files in `host_vars` and `group_vars` beside an inventory, by Ansible's rules. */
 import { groupBy } from "../../../formats/collections.ts";
-import { byAnsibleOrder } from "../../../formats/inventory/files.ts";
+import { type Inventories, byAnsibleOrder } from "../../../formats/inventory/files.ts";
 import {
   LineRefusal,
   type Variables,
@@ -9,6 +9,7 @@ import {
 } from "../../../formats/inventory/model/inventory.ts";
 import { usedVariables } from "../../../formats/inventory/variables.ts";
 import { readVariableFile } from "../../../formats/inventory/yaml/read.ts";
+import { firstOfList } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import { sha256Hex } from "../../../formats/text/sha256.ts";
 import { type AnswerPart, largestFile, partUtf8 } from "../../host/framed-output.ts";
@@ -105,3 +106,19 @@ function variablesByOwner(files: readonly (VariableEntry & EntryVariables)[], fo
   }
   return owners;
 }
+
+export const repeatedVariableNotes = ({ files, beside }: Inventories): string[] =>
+  [...files.map(({ path, inventory }) => ({ path, lines: inventory.repeated ?? [] })), ...beside.repeated]
+    .filter(({ lines }) => lines.length > 0)
+    .map(
+      ({ path, lines }) =>
+        `${path} sets a variable a second time in line ${firstOfList(lines.map(String), 10)}: the last value counts, as for Ansible`,
+    );
+
+/** One note, or none. */
+export const unreadVariableNotes = ({ unread }: VariablesBeside): string[] =>
+  unread.length === 0
+    ? []
+    : [
+        `the variables in ${firstOfList(unread, 4)} were not read: if an address or a log-in stands there, make \`ansible-inventory --list\` work in the project's folder without a question (for a vault, by ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE)`,
+      ];

@@ -11,10 +11,10 @@ import { addressMatcher } from "../../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../../formats/facts.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { stayingMasters } from "../change-hosts.ts";
+import type { HealthPart, MasterFault, PartFault } from "../check-result.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../identity.ts";
 import { hasMember } from "../members.ts";
 import type { Change, World } from "../world.ts";
-import type { HealthPart, MasterFault, PartFault } from "./fault.ts";
 import { findPoolFaults } from "./pools.ts";
 
 interface Subject {

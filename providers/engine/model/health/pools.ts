@@ -3,13 +3,12 @@ import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import { backendOf, isMaintained, isRowOf, isServerUp, runtimeCommand } from "../../../cluster/haproxy/server-state.ts";
 import { groupBy } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
-import { apiLines } from "../../../formats/haproxy/config.ts";
-import type { FileEntry } from "../../../formats/haproxy/edit.ts";
+import { type FileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
 import { unlessRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
+import type { PartFault } from "../check-result.ts";
 import { identityAtBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
-import type { PartFault } from "./fault.ts";
 
 /** `state` continues "master-1 …", and is followed by the load balancers to which it applies. */
 interface PoolFault {

@@ -1,21 +1,21 @@
 /** Reports what depends on each host that is being retired, and refuses an unacknowledged loss. */
-import { isCordonedOrOutOfPool } from "../actions/drain/node-status.ts";
-import { formatTakenIp, planEgressRestore } from "../actions/remembered-egress.ts";
-import { isManifestDisabled } from "../cluster/master/facts.ts";
-import { controllersPod } from "../cluster/paths.ts";
-import { type Ledger, isUnfinished, listOperations, updateOperations } from "../engine/ledger/ledger.ts";
-import { leavesAs, returningHosts } from "../engine/model/change-hosts.ts";
-import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
-import type { Dependents, Loss } from "../engine/model/dependent.ts";
-import { nodeNameOf } from "../engine/model/identity.ts";
-import { hasMember } from "../engine/model/members.ts";
-import { isLeavingNode } from "../engine/model/nodes.ts";
-import { type Change, type World, isBeyondDraining } from "../engine/model/world.ts";
-import { groupBy } from "../formats/collections.ts";
-import { ifReachable } from "../formats/facts.ts";
-import { escapeControls } from "../formats/text/quote.ts";
-import { Refusal } from "../formats/text/refusal.ts";
-import { findDependents, hostsToCheck } from "./dependents/dependents.ts";
+import { isCordonedOrOutOfPool } from "../../actions/drain/node-status.ts";
+import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
+import { isManifestDisabled } from "../../cluster/master/facts.ts";
+import { controllersPod } from "../../cluster/paths.ts";
+import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
+import { leavesAs, returningHosts } from "../../engine/model/change-hosts.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../../engine/model/check-result.ts";
+import type { Dependents, Loss } from "../../engine/model/dependent.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { hasMember } from "../../engine/model/members.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { ifReachable } from "../../formats/facts.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { findDependents, hostsToCheck } from "./dependents.ts";
 
 /** The hosts whose retirement an earlier run has accepted. */
 export const resumedRetirements = (stored: Ledger): string[] =>

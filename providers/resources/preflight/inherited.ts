@@ -2,9 +2,9 @@
  * Returns, rejoins and adoptions that come from a state without a ledger. Such a state looks the same after a killed
  * run and after a finished one, and since then an administrator may have taken the host out on purpose.
  */
-import type { DecisionFacts, Situation } from "../engine/ledger/decision.ts";
-import { type Ledger, isUnfinished, listOperations, updateOperations } from "../engine/ledger/ledger.ts";
-import { Refusal } from "../formats/text/refusal.ts";
+import type { DecisionFacts, Situation } from "../../engine/ledger/decision.ts";
+import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 const resumeRisk = (name: string): string => `resume:${name}`;
 

@@ -1,11 +1,10 @@
 /** What works worse in the cluster than before the run, one sentence each. */
-import { isEvictable } from "../../../actions/drain/dry-run.ts";
-import { controllerKey } from "../../../cluster/api/facts.ts";
-import type { ClusterBefore } from "../../../cluster/api/initial-state.ts";
-import type { NodeBeat, PendingPod, ProofFacts } from "../../../cluster/api/progress.ts";
-import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../../cluster/api/watched-leases.ts";
-import { groupBy } from "../../../formats/collections.ts";
-import { escapeControls, firstOfList } from "../../../formats/text/quote.ts";
+import { isEvictable } from "../../actions/drain/dry-run.ts";
+import { type ClusterBefore, controllerKey } from "../../cluster/api/facts.ts";
+import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
+import type { NodeBeat, PendingPod, ProofFacts } from "../../cluster/api/progress.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 
 export interface Trouble {
   readonly says: string;

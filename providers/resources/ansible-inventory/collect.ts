@@ -1,8 +1,8 @@
-/** Asks `ansible-inventory` what the planned edit does, on copies on the machine that has the inventory. */
+/** Collects what git and `ansible-inventory` say about the inventory and its planned edit. */
 import { leavingIdentities, namesOfLeaving } from "../../actions/inventory/leaving.ts";
 import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
 import { compareInAnsible } from "../../cluster/inventory/collect.ts";
-import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
+import { type InventoryFacts, editableFiles, inventoryFiles } from "../../cluster/inventory/facts.ts";
 import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
 import type { InventoryProbes } from "../../engine/lifecycle/probes.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -14,7 +14,7 @@ import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
-import { findOwnChanges } from "./own-changes.ts";
+import { findOwnChanges, hasUncommittedFiles } from "./own-changes.ts";
 import type { PlannedEdit } from "./plan-commit.ts";
 import { planReturnAfter } from "./plan-return.ts";
 import { planRemoval } from "./plan.ts";
@@ -78,4 +78,17 @@ function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts
     [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsKeptWith(all.resolved, kept)]),
   );
   return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keeps, back: false };
+}
+
+/** Adds git's facts to a local inventory, and the kept copies if uncommitted changes may be ours. */
+export async function askWorkTree(
+  { inventory }: World,
+  change: Change,
+  probes: Pick<InventoryProbes, "git" | "inventoryCopies">,
+): Promise<Partial<World>> {
+  if (!isReachable(inventory) || change.settings.inventory.host !== undefined) return {};
+  const known = await probes.git(inventory);
+  const isRead =
+    inventoryFiles(known).some(({ former }) => former !== undefined) || !hasUncommittedFiles(known, change);
+  return { inventory: isRead ? known : await probes.inventoryCopies(thisMachine, known) };
 }

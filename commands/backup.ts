@@ -11,7 +11,7 @@ import { Session } from "../providers/engine/lifecycle/session.ts";
 import { stayingMasters } from "../providers/engine/model/change-hosts.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Change, World } from "../providers/engine/model/world.ts";
-import { countedNoun } from "../providers/engine/pages/layout.ts";
+import { pluralize } from "../providers/engine/pages/layout.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { changeBasis, retirementChain } from "../providers/resources/chain.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
@@ -87,5 +87,5 @@ const takenBy = (step: Step): string => (step.do === "backup" ? step.what : step
 function stepsInWords(done: readonly Step[]): string {
   const count = (what: string): number => done.filter((step) => takenBy(step) === what).length;
   const snapshot = count("snapshot") === 0 ? "no snapshot" : "a snapshot";
-  return `${countedNoun(count("master"), "master")}, ${countedNoun(count("etcd-config"), "member")}, ${snapshot}${count("drill") === 0 ? "" : "; it has booted"}`;
+  return `${pluralize(count("master"), "master")}, ${pluralize(count("etcd-config"), "member")}, ${snapshot}${count("drill") === 0 ? "" : "; it has booted"}`;
 }

@@ -8,7 +8,7 @@ import { collectProfiles } from "../providers/checks/master-comparison/collect.t
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { sharedFactProbes, sharedSearchProbes } from "../providers/engine/lifecycle/shared-probes.ts";
 import { usualSeconds } from "../providers/engine/lifecycle/step-durations.ts";
-import { withSeenNames } from "../providers/engine/model/host-names.ts";
+import { withObservedNames } from "../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
 import { standingNow } from "../providers/engine/pages/cluster-status.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
@@ -64,14 +64,14 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
     session.replaceProbes(sharedFactProbes(session.driver.probes, names));
     const seen = await session.look(noChangeOf(settings));
     const searched = names.flatMap((name) =>
-      leavingPatterns(seen.world, withSeenNames(seen.world, retirementOf(name, settings))),
+      leavingPatterns(seen.world, withObservedNames(seen.world, retirementOf(name, settings))),
     );
     session.replaceProbes(sharedSearchProbes(session.driver.probes, searched));
     const [retirements, profiles, certificates] = await Promise.all([
       Promise.all(
         names.map(async (name) => ({
           name,
-          ...(await session.look(retirementOf(name, settings), undefined, preflight.asks)),
+          ...(await session.look(retirementOf(name, settings), undefined, preflight.extraFacts)),
         })),
       ),
       collectProfiles(session, seen.world, addressesOf(settings.masters)),

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
 import { type DrillReport, notTriedReport } from "../providers/backup/drill/report.ts";
-import { openingBy } from "../providers/backup/store/open-archive.ts";
+import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { withRole } from "../providers/formats/roles.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
@@ -92,7 +92,7 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
       set: options.set,
       master: options.master,
       programs: options.programs ?? settings.backup.programs,
-      opening: openingBy(options.identity ?? settings.backup.identity),
+      opening: decryptionOptionsFor(options.identity ?? settings.backup.identity),
       hosts: { master: hosts("master"), etcd: hosts("etcd") },
       say: options.quiet ? () => undefined : showProgress,
       warn: (text) => session.pages.log.warn(text),

@@ -11,7 +11,7 @@ import { parseLedger } from "../providers/engine/ledger/parse.ts";
 import { type RequestedOperation, requestsOf } from "../providers/engine/ledger/requests.ts";
 import { addressesOfInput } from "../providers/engine/model/inputs.ts";
 import { type Settings, checkSettings } from "../providers/formats/settings.ts";
-import { firstOfList } from "../providers/formats/text/quote.ts";
+import { truncatedList } from "../providers/formats/text/quote.ts";
 
 /** The JSON that a pulumi command prints. */
 export type PulumiQuestion = (...words: readonly string[]) => Promise<unknown>;
@@ -83,7 +83,7 @@ const phrases: Readonly<Record<RequestedOperation["kind"], (names: readonly stri
   "remove member": (names) => `remove the etcd member of ${names.join(", ")}`,
   rejoin: (names) => `join ${names.join(", ")} to etcd again`,
   "retire node": (names) =>
-    `retire ${names.length === 1 ? "the node" : `${names.length} nodes:`} ${firstOfList(names, 10)}`,
+    `retire ${names.length === 1 ? "the node" : `${names.length} nodes:`} ${truncatedList(names, 10)}`,
 };
 
 /**

@@ -1,8 +1,8 @@
 /** The lines of the record: those of this machine, and those that the hosts' journals have. */
 import { addressesOf } from "../providers/formats/roles.ts";
 import { type Settings, declaredHosts, ownLogInOf } from "../providers/formats/settings.ts";
-import { escapeControls, firstOfList } from "../providers/formats/text/quote.ts";
-import { askHost } from "../providers/remote/host/host.ts";
+import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
+import { queryHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { checkSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";
@@ -35,7 +35,7 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
     await runConcurrently(hosts, atOnce, async ([name, address]) => {
       const host = connections.host({ name, address, logIn: ownLogInOf(settings, name) });
       const options = { what: "reading its journal", deadline: 120, limit: 2 * mostOfJournal };
-      const answer = await askHost(host, readJournalScript(run, mostOfJournal), options, (stdout) =>
+      const answer = await queryHost(host, readJournalScript(run, mostOfJournal), options, (stdout) =>
         stdout.split("\n").filter(Boolean),
       );
       if ("unreachable" in answer) silent[name] = answer.unreachable;
@@ -108,7 +108,7 @@ export function proveRecord(lines: Iterable<string>, journals?: JournalLines): R
 }
 
 const unsealedInWords = (runs: readonly string[]): string =>
-  `${firstOfList(runs, 3)} ${runs.length === 1 ? "has" : "have"} no seals, like all runs before 0.2.0: changes cannot be detected`;
+  `${truncatedList(runs, 3)} ${runs.length === 1 ? "has" : "have"} no seals, like all runs before 0.2.0: changes cannot be detected`;
 
 export const unreadInWords = (unread: number): string[] =>
   unread === 0 ? [] : [`${unread} lines are cut short, or not ours`];

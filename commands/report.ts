@@ -9,7 +9,7 @@ import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
 import { storedLedger } from "../providers/engine/lifecycle/resource-ledger.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
-import { escapeControls, firstOfList } from "../providers/formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
@@ -98,7 +98,7 @@ export async function checkRetiredHosts(
   const isMeant = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
   const unknown = wanted.find((word) => !retired.some((name) => isMeant(word, name)));
   if (unknown !== undefined) {
-    const known = retired.length === 0 ? "It has none." : `It has ${firstOfList(retired, 10)}.`;
+    const known = retired.length === 0 ? "It has none." : `It has ${truncatedList(retired, 10)}.`;
     throw new Refusal("usage", `${escapeControls(unknown)} is not a retired host of this stack. ${known}`);
   }
   const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => isMeant(word, name)));

@@ -10,7 +10,7 @@ import {
   differenceLine,
   restoreFileNames,
 } from "../providers/backup/restore/compare.ts";
-import { openingBy } from "../providers/backup/store/open-archive.ts";
+import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { backupPlace } from "../providers/formats/backup-names.ts";
 import { type Settings, ownLogInOf } from "../providers/formats/settings.ts";
@@ -90,7 +90,7 @@ async function restoreOnHost(
   options: RestoreOptions,
 ): Promise<number> {
   const { identity, directory } = settings.backup;
-  const opening = openingBy(identity);
+  const opening = decryptionOptionsFor(identity);
   const backup = await withProgress(`reading ${options.from}`, () =>
     readBackup(options.from, { ...opening, sha256: options.sha256 }),
   );

@@ -4,7 +4,7 @@ import { basename, extname, join, resolve } from "node:path";
 import { mapValues } from "../providers/formats/collections.ts";
 import { refuseUnreadKeys } from "../providers/formats/settings.ts";
 import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
-import { Refusal, refusedAt } from "../providers/formats/text/refusal.ts";
+import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
 import { projectFileIn } from "./project.ts";
 import { isYamlMapping, readYamlMapping } from "./yaml-file.ts";
 
@@ -99,6 +99,6 @@ export function readStackConfig(
   const all = Object.fromEntries(
     [...Object.entries(defaults), ...Object.entries(config)].map(([key, value]) => [fullKey(key), value]),
   );
-  refusedAt(file, () => refuseUnreadKeys(Object.keys(all)));
+  withRefusalContext(file, () => refuseUnreadKeys(Object.keys(all)));
   return all;
 }

@@ -1,7 +1,7 @@
 /** Every script that the program composes for hosts, with sample values, for shellcheck, dash and bash. */
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
 import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/backup/restore/script.ts";
-import { roomProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
+import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import { budgetProbe } from "../providers/cluster/api/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/cluster/api/drain-script.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
@@ -246,7 +246,7 @@ export const hostScripts = (): Record<string, string> => ({
   tellScript: tellScript("/run/haproxy.sock", ["show info"]),
   v2BackupScript: v2BackupScript(backupPlace("etcd-v2", sampleHost, sampleRun), { via: "host", run: sampleRun.run }),
   verifyScript: verifyScript(backupPlace("master", sampleHost, sampleRun)),
-  roomProbe: roomProbe(),
+  capacityProbe: capacityProbe(),
   workloadProbe: workloadProbe(["default", "demo"]),
   volumeProbe: volumeProbe(),
   serverProbe:

@@ -1,7 +1,7 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a story can inspect them. */
 import type { EngineCommand, RunLog } from "../providers/engine/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
-import { type Judgement, formatFault } from "../providers/engine/model/check-result.ts";
+import { type PreflightResult, formatFault } from "../providers/engine/model/check-result.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Refusal } from "../providers/formats/text/refusal.ts";
 
@@ -46,7 +46,7 @@ export class CapturedPages extends RunPages {
     return this.#printed.join("\n");
   }
 
-  override judged(label: string, judgement: Judgement): void {
+  override judged(label: string, judgement: PreflightResult): void {
     const { refusals, notes, left = [], room = [], dependents = [], degraded = [] } = judgement;
     this.refusals.push(...refusals);
     this.notes.push(...notes, ...left, ...room, ...dependents, ...degraded.map(formatFault));

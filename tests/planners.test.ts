@@ -14,7 +14,7 @@ import {
   stayingHosts,
   stayingMasters,
 } from "../providers/engine/model/change-hosts.ts";
-import { memberOfHost, membersFitting, observedMembers } from "../providers/engine/model/members.ts";
+import { memberOfHost, matchingMembers, observedMembers } from "../providers/engine/model/members.ts";
 import { clusterPlans } from "../providers/engine/model/planner.ts";
 import { mastersAwaitingRestart } from "../providers/engine/model/restart-reasons.ts";
 import type { Step } from "../providers/engine/model/step.ts";
@@ -24,7 +24,7 @@ import { isReachable } from "../providers/formats/facts.ts";
 import { HaproxyConfig } from "../providers/formats/haproxy/edit.ts";
 import { type Role, addressesOf, asMasters } from "../providers/formats/roles.ts";
 import type { Settings } from "../providers/formats/settings.ts";
-import { Refusal, Unanswered } from "../providers/formats/text/refusal.ts";
+import { Refusal, FactsUnavailable } from "../providers/formats/text/refusal.ts";
 import { planInventory } from "../providers/resources/ansible-inventory/plan.ts";
 import { planControllers } from "../providers/resources/controllers/plan.ts";
 import { planMembership } from "../providers/resources/etcd-membership/plan.ts";
@@ -35,7 +35,7 @@ import { planDrain } from "../providers/resources/node-drain/plan.ts";
 import { planNodeRemoval } from "../providers/resources/node-removal/plan.ts";
 import { planEndpoints } from "../providers/resources/service-endpoints/plan.ts";
 import { chainPlanners } from "./support/chain-planners.ts";
-import { judgeInTexts as judge } from "./support/preflight.ts";
+import { preflightTexts as judge } from "./support/preflight.ts";
 import {
   configuredAt,
   etcdConfText,
@@ -280,7 +280,10 @@ describe("4→3: each planner's steps", () => {
     const since: Change = withRetired(withLeaving(change, {}), addressesOf(leavingHosts(change)));
     assert.deepEqual(planInventory(world, since), []);
     assert.deepEqual(planInventory({ ...world, inventory: { unreachable: "no such file" } }, since), []);
-    assert.throws(() => planInventory({ ...world, inventory: { unreachable: "no such file" } }, change), Unanswered);
+    assert.throws(
+      () => planInventory({ ...world, inventory: { unreachable: "no such file" } }, change),
+      FactsUnavailable,
+    );
   });
 
   it("the kubernetes service: waits for exactly the survivors", () => {
@@ -786,7 +789,7 @@ describe("who is who in etcd", () => {
     const refusal = { name: "Refusal", message: new RegExp(`2 etcd members fit ${master(3)}: ${memberIdOf(3)}, abc;`) };
     assert.throws(() => memberOfHost(master(3), change, twice), refusal);
     assert.deepEqual(
-      membersFitting(master(3), change, twice).map(({ id }) => id),
+      matchingMembers(master(3), change, twice).map(({ id }) => id),
       [memberIdOf(3), "abc"],
     );
     assert.throws(() => planMembership(withEtcd(world, { members: twice }), change), refusal);
@@ -1102,7 +1105,7 @@ describe("what could not be asked is not done", () => {
       assert.throws(
         () => plan(state, change),
         (error) => {
-          assert.ok(error instanceof Unanswered && error instanceof Refusal);
+          assert.ok(error instanceof FactsUnavailable && error instanceof Refusal);
           assert.deepEqual([error.name, error.message], ["Refusal", message]);
           return true;
         },
@@ -1112,7 +1115,7 @@ describe("what could not be asked is not done", () => {
     assert.throws(
       () => planMembership(lost1, change),
       (error) => {
-        assert.ok(error instanceof Refusal && !(error instanceof Unanswered));
+        assert.ok(error instanceof Refusal && !(error instanceof FactsUnavailable));
         assert.match(error.message, /^refusing to remove a member while survivor master-1/);
         return true;
       },

@@ -3,7 +3,7 @@ import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import {
-  countedNoun,
+  pluralize,
   dashedItems,
   daysBetween,
   minuteInUtc,
@@ -55,7 +55,7 @@ function ageOf(made: string, at: string | undefined): string {
   if (at === undefined) return "none here";
   if (isInFuture(Date.parse(at), Date.parse(made))) return "future date";
   const days = daysBetween(at, made);
-  return days <= 0 ? "today" : `${countedNoun(days, "day")} old`;
+  return days <= 0 ? "today" : `${pluralize(days, "day")} old`;
 }
 
 /** When a backup was last booted, and what went wrong since. */
@@ -63,7 +63,7 @@ function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed, notTried, damaged } = drills;
   const told = ({ at, set, says }: DrillSummary): string => {
-    const ago = daysBetween(at, made) === 0 ? "" : `, ${countedNoun(daysBetween(at, made), "day")} ago`;
+    const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
     return `${minuteInUtc(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${says}`;
   };
   const never = failed === undefined ? [`never here: \`${ownCommand("drill")}\` tries it`] : [];

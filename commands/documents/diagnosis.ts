@@ -17,9 +17,14 @@ import { filterKeys } from "../../providers/formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
-import { acknowledgeLine, missingRisks, refusalTexts, unlessRefused } from "../../providers/formats/text/refusal.ts";
+import {
+  acknowledgeLine,
+  missingRisks,
+  refusalTexts,
+  undefinedIfRefused,
+} from "../../providers/formats/text/refusal.ts";
 import { changeBasis, retirementChain } from "../../providers/resources/chain.ts";
-import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
+import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { findingsSchema } from "./findings.ts";
 
 const textSchema = z.string();
@@ -85,7 +90,7 @@ export function answerFor(
   secondsOf: (step: Step) => number,
 ): RetirementAnswer {
   const before = allWithRole(change, "master");
-  const judged = judgeChange(world, change, before);
+  const judged = runPreflightChecks(world, change, before);
   const against = [...judged.refusals, ...judged.passing];
   const { acknowledge } = change.settings;
   // no risk is suggested for an unreachable host, which may still be running, for a member that is down and needs
@@ -97,11 +102,11 @@ export function answerFor(
     ...change,
     settings: { ...change.settings, acknowledge: [...acknowledge, ...risks] },
   };
-  const again = risks.length === 0 ? judged : judgeChange(world, accepted, before);
+  const again = risks.length === 0 ? judged : runPreflightChecks(world, accepted, before);
   const faults = [...again.refusals, ...again.passing];
   const { notes, routine = [], left = [], degraded = [], dependents } = again;
   const seconds =
-    faults.length > 0 ? undefined : unlessRefused(() => retirementSeconds(world, accepted, before, secondsOf));
+    faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
   return {
     name,
     answer: faults.length > 0 ? "no" : risks.length > 0 ? "with a risk" : "yes",

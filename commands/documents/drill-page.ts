@@ -2,7 +2,7 @@
 import type { BootedSet, DrillReport } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import {
-  countedNoun,
+  pluralize,
   dashedItems,
   daysBetween,
   labelledItems,
@@ -10,7 +10,7 @@ import {
 } from "../../providers/engine/pages/layout.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
 
@@ -27,7 +27,7 @@ function ageInWords(from: string, to: string): string {
   if (isInFuture(Date.parse(from), Date.parse(to))) return "which is in the future";
   const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);
   if (hours < 1) return "less than an hour ago";
-  return `${hours < 48 ? countedNoun(hours, "hour") : `${Math.floor(hours / 24)} days`} ago`;
+  return `${hours < 48 ? pluralize(hours, "hour") : `${Math.floor(hours / 24)} days`} ago`;
 }
 
 function factsOf({ made, cause, passedOver, files, booted }: DrillReport): LabelledLines[] {
@@ -54,7 +54,7 @@ const certificateLines = ({ certificates }: BootedSet, made: string): string[] =
   [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, some]) => {
     const left = daysBetween(made, some[0].ends);
     const names = some.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
-    const soon = left > 90 ? "" : ` (${countedNoun(left, "day")} left)`;
+    const soon = left > 90 ? "" : ` (${pluralize(left, "day")} left)`;
     return `${left < 0 ? `ENDED ${day}` : `until ${day}${soon}`}: ${names.join(", ")}`;
   });
 
@@ -65,9 +65,9 @@ const decisivePackage = /^(?:origin|atomic-openshift|etcd|docker|cri-o|container
 function lackLines({ lacks: { packages, images, absent, leftOut, others } }: BootedSet, most: number): string[] {
   const decisive = packages.filter((name) => decisivePackage.test(name));
   const listed = (what: string, all: readonly string[]): string[] =>
-    all.length === 0 ? [] : [`${what}: ${firstOfList(all, most)}`];
+    all.length === 0 ? [] : [`${what}: ${truncatedList(all, most)}`];
   return [
-    `${countedNoun(packages.length, "package")} (packages.txt in the archive)${decisive.length === 0 ? "" : `, among them ${firstOfList(decisive, most)}`}`,
+    `${pluralize(packages.length, "package")} (packages.txt in the archive)${decisive.length === 0 ? "" : `, among them ${truncatedList(decisive, most)}`}`,
     ...listed("images", images),
     ...listed("not on the master", absent),
     ...listed("not saved", leftOut),
@@ -112,7 +112,7 @@ export function drillProblems(report: DrillReport): string {
   if (report.result === "failed") return drillText(report);
   return report.passedOver.length === 0
     ? ""
-    : `Warning: newer sets were skipped: ${firstOfList(report.passedOver, 3)}\n`;
+    : `Warning: newer sets were skipped: ${truncatedList(report.passedOver, 3)}\n`;
 }
 
 export function drillHtml(report: DrillReport): string {

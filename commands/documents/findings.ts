@@ -10,10 +10,10 @@ import { kubeletCertificatePaths } from "../../providers/cluster/master/certific
 import { type ItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import type { World } from "../../providers/engine/model/world.ts";
-import { countedNoun, daysBetween, firstItems } from "../../providers/engine/pages/layout.ts";
+import { pluralize, daysBetween, firstItems } from "../../providers/engine/pages/layout.ts";
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { ifKnown } from "../../providers/formats/facts.ts";
-import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 
 export const findingsSchema = z.object({
   differences: z
@@ -80,11 +80,11 @@ function expiryLines({ expiringCertificates }: DriftAndCertificates, made: strin
   const lines = [...groupBy(expiringCertificates, ({ subject, expires }) => subject + expires).values()].map((same) => {
     const [{ subject, expires }] = same;
     const days = daysBetween(made, expires);
-    const when = days < 0 ? "has expired" : `expires in ${countedNoun(days, "day")}`;
+    const when = days < 0 ? "has expired" : `expires in ${pluralize(days, "day")}`;
     const hosts = [...new Set(same.flatMap(({ host }) => host ?? []))];
     const paths = [...new Set(same.map(({ host, path }) => (host === undefined ? `the Secret ${path}` : path)))];
-    const onHosts = hosts.length === 0 ? "" : ` on ${firstOfList(hosts, 3)}`;
-    return `${subject} ${when} (${expires.slice(0, 10)}): ${firstOfList(paths, 2)}${onHosts}`;
+    const onHosts = hosts.length === 0 ? "" : ` on ${truncatedList(hosts, 3)}`;
+    return `${subject} ${when} (${expires.slice(0, 10)}): ${truncatedList(paths, 2)}${onHosts}`;
   });
   const kubeletPaths: readonly string[] = Object.values(kubeletCertificatePaths);
   const hasKubelet = expiringCertificates.some(({ path }) => kubeletPaths.includes(path));
@@ -95,7 +95,7 @@ function expiryLines({ expiringCertificates }: DriftAndCertificates, made: strin
 function requestLines({ pendingCertificateRequests: requests }: DriftAndCertificates): string[] {
   const lines = [...groupBy(requests, ({ requestor }) => requestor)].map(([requestor, some]) => {
     const names = some.map(({ name }) => name);
-    return `${requestor}: ${firstOfList(names, 2)}`;
+    return `${requestor}: ${truncatedList(names, 2)}`;
   });
   const advice = "check each with `oc describe csr <name>`, then run `oc adm certificate approve <name>`";
   return lines.length === 0 ? [] : [...limited(lines), advice];

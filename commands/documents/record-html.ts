@@ -1,6 +1,6 @@
 /** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
-import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
 import { changesOfRun, whoRan } from "../../providers/remote/record/show.ts";
 import { type RecordProof, unreadInWords } from "../recorded-lines.ts";
@@ -38,7 +38,7 @@ const capitalized = (text: string): string => text.charAt(0).toUpperCase() + tex
 function titleOf({ run, begin }: RecordedRun): string {
   const { leaves = [], members = [], nodes = [], returns = [], joins = [], adopts = [] } = begin ?? {};
   const memberOf = (name: string): string => `the etcd member of ${name}`;
-  const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${firstOfList(nodes, 3)}`];
+  const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${truncatedList(nodes, 3)}`];
   const parts = Object.entries({
     retirement: [...leaves, ...members.map(memberOf), ...ofNodes],
     return: [...returns, ...joins.map(memberOf)],

@@ -2,7 +2,7 @@
 import type { FollowUpAction } from "../../providers/checks/follow-up/action.ts";
 import type { FollowUpReport, ReportedHost } from "../../providers/checks/follow-up/report.ts";
 import {
-  countedNoun,
+  pluralize,
   dashedItems,
   minuteInUtc,
   pageColumns,
@@ -10,7 +10,7 @@ import {
   wrapText,
 } from "../../providers/engine/pages/layout.ts";
 import { ownCommand } from "../../providers/formats/text/own-command.ts";
-import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {
@@ -32,14 +32,14 @@ function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string
   if (actions.length === 0) return "Nothing is left to do.";
   return done
     ? "Nothing is left but wiping the disk."
-    : `${countedNoun(actions.length, "action is", "actions are")} left.`;
+    : `${pluralize(actions.length, "action is", "actions are")} left.`;
 }
 
 const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `The stack no longer tracks ${firstOfList(forgotten, 10)}. \`${ownCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
+        `The stack no longer tracks ${truncatedList(forgotten, 10)}. \`${ownCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
       ];
 
 /** The retired hosts that an action is about, and the hosts on which it is done. */

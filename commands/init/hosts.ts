@@ -5,7 +5,7 @@ import type { Inventories } from "../../providers/formats/inventory/files.ts";
 import { ansibleHostIn, declarationsOfName } from "../../providers/formats/inventory/model/host-names.ts";
 import { variableOf } from "../../providers/formats/inventory/model/resolve.ts";
 import { valueAsText } from "../../providers/formats/inventory/variables.ts";
-import { firstOfList } from "../../providers/formats/text/quote.ts";
+import { truncatedList } from "../../providers/formats/text/quote.ts";
 import { administratorsEnvironment } from "../../providers/remote/machine/local-host.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
@@ -90,5 +90,5 @@ export const scaleUpNotes = ({ resolved: { groups } }: Inventories): string[] =>
     const settled = new Set(groups.get(group)?.hosts);
     const names = (groups.get(`new_${group}`)?.hosts ?? []).filter((name) => !settled.has(name));
     if (names.length === 0) return [];
-    return `${firstOfList(names, 4)}: in [new_${group}], and left out: if the scale-up is done, move the line to [${group}], and declare the host`;
+    return `${truncatedList(names, 4)}: in [new_${group}], and left out: if the scale-up is done, move the line to [${group}], and declare the host`;
   });

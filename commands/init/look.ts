@@ -7,7 +7,7 @@ import { isIpLiteral } from "../../providers/formats/addresses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
-import { askHost } from "../../providers/remote/host/host.ts";
+import { queryHost } from "../../providers/remote/host/host.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { type SshRoute, SshRoutes } from "../../providers/remote/ssh/route.ts";
@@ -100,7 +100,7 @@ async function askForAddresses(host: RoutedHost, connections: Connections): Prom
   if (host.route === undefined) return { ...host, addresses: [], unreachable: "the way to it was not taken over" };
   const options = { what: "asking for its addresses", deadline: 30, limit: 2 ** 22 };
   const read = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
-  const answer = await askHost(connections.host(targetAsAnsible(host)), "hostname -I", options, read);
+  const answer = await queryHost(connections.host(targetAsAnsible(host)), "hostname -I", options, read);
   return { ...host, addresses: [], ...answer };
 }
 
@@ -110,7 +110,7 @@ async function askForCluster(
 ): Promise<ClusterFacts | undefined> {
   const options = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
   for (const master of masters.filter(({ addresses }) => addresses.length > 0)) {
-    const cluster = await askHost(connections.host(targetAsAnsible(master)), clusterProbe([]), options, clusterFacts);
+    const cluster = await queryHost(connections.host(targetAsAnsible(master)), clusterProbe([]), options, clusterFacts);
     if (isReachable(cluster) && cluster.nodes.length > 0) return cluster;
   }
   return undefined;

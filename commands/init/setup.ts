@@ -6,7 +6,7 @@ import { askForInventory } from "../../providers/cluster/inventory/collect.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
@@ -87,7 +87,7 @@ function notesOnHosts<Host extends { readonly name: string }>(
   const all = hosts.flatMap((host) => notesOf(host).map((note) => ({ note, name: host.name })));
   return [...groupBy(all, ({ note }) => note)].map(([note, about]) => {
     const names = [...new Set(about.map(({ name }) => name))];
-    return `${firstOfList(names, 3)}: ${note}`;
+    return `${truncatedList(names, 3)}: ${note}`;
   });
 }
 

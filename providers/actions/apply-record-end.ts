@@ -3,7 +3,7 @@ import { mostFinishedLines } from "../cluster/master/probe.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { endLines } from "../engine/ledger/ends.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
-import { hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
 import { afterReturn } from "../engine/model/returns.ts";
 import type { Step } from "../engine/model/step.ts";
@@ -23,7 +23,7 @@ type WriteLines = (host: string, lines: readonly string[]) => Promise<unknown>;
 export const writeLinesOn =
   (context: StepContext): WriteLines =>
   async (host, lines) =>
-    hostOfChange(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
+    remoteHostOf(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
 
 /** One master is enough, since the next run reads them all. @throws Error if none has the lines */
 export async function recordOnMasters(

@@ -1,7 +1,7 @@
 /** Takes an API's address out of the `kubernetes` Service. */
 import { endpointScript, leaseScript } from "../cluster/api/endpoint-scripts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
-import { hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 
@@ -11,7 +11,7 @@ import { messageOf } from "../formats/text/refusal.ts";
  * API puts them back within 10 s. A failure is only reported.
  */
 export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
-  const { address } = hostOfChange(context, name);
+  const { address } = remoteHostOf(context, name);
   const masters = stayingMasters(context.change).filter((other) => other !== name);
   const members = Object.keys(stayingAs(context.change, "etcd"));
   // etcd may run elsewhere than the APIs
@@ -19,10 +19,10 @@ export async function withdrawEndpoint(context: StepContext, name: string): Prom
   const through = both ?? masters[0];
   const member = both ?? members.find((other) => other !== name) ?? members[0];
   if (through === undefined || member === undefined) return;
-  const lease = leaseScript(hostOfChange(context, member).address, address);
+  const lease = leaseScript(remoteHostOf(context, member).address, address);
   const endpoint = endpointScript(address);
   const what = `taking ${address} out of the kubernetes service`;
-  const run = (host: string, script: string) => hostOfChange(context, host).run(script, { what, deadline: 40 });
+  const run = (host: string, script: string) => remoteHostOf(context, host).run(script, { what, deadline: 40 });
   try {
     if (both === undefined) await run(member, lease);
     await run(through, both === undefined ? endpoint : `${lease}\n${endpoint}`);

@@ -3,8 +3,8 @@
  * - the highest serial holds; on a tie, the first host of the inventory's group, and a live host before an archive
  * - etcd's CA goes to the group's first staying host; OpenShift's serial to every staying master, as the vendor asks
  */
-import type { ArchivedAuthority, AuthorityName } from "../cluster/archive/archived-ca.ts";
-import { authorityDetails } from "../cluster/master/ca-transfer.ts";
+import type { ArchivedCa, CaName } from "../cluster/archive/archived-ca.ts";
+import { caDetails } from "../cluster/master/ca-transfer.ts";
 import type { AuthorityFacts, MasterFacts } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { onlyLeavingAs, withLeaving } from "../engine/model/change-edits.ts";
@@ -17,17 +17,17 @@ import {
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
 import { identityOf } from "../engine/model/identity.ts";
-import { nobodyLeaves } from "../engine/model/planner.ts";
+import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hostsInGroupOrder } from "../formats/inventory/files.ts";
-import { unlessRefused } from "../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 
 /** One copy of an authority, on a host or in an archive of that host. */
 export interface Holding extends AuthorityFacts {
   readonly host: string;
-  readonly archive?: ArchivedAuthority;
+  readonly archive?: ArchivedCa;
   /** A serial that begins anew, since the one of the dead host is lost. */
   readonly made?: true;
 }
@@ -40,8 +40,8 @@ export interface HandOver {
 }
 
 /** The state of one authority, as a change finds it. */
-export interface Custody {
-  readonly name: AuthorityName;
+export interface CaHolders {
+  readonly name: CaName;
   /** Declared hosts, as the inventory lists them in the group; then the others. */
   readonly order: readonly string[];
   /** On hosts that could be asked. */
@@ -54,8 +54,7 @@ export interface Custody {
 }
 
 /** Hosts that stay and may hold it: etcd's is on a host of etcd. */
-export const keepersOf = (change: Change, name: AuthorityName): HostAddresses =>
-  stayingAs(change, authorityDetails[name].role);
+export const keepersOf = (change: Change, name: CaName): HostAddresses => stayingAs(change, caDetails[name].role);
 
 /** A serial's number; undefined when it is no hexadecimal one. */
 export const serialNumberOf = ({ serial }: AuthorityFacts): bigint | undefined =>
@@ -74,10 +73,9 @@ const isAsNewAs = (holding: Holding, other: Holding): boolean =>
   hasSameCertificate(holding.certificate, other.certificate) && serialOrLowest(holding) >= serialOrLowest(other);
 
 /** The change as far as it bears on an authority: a host that only leaves etcd keeps what it has of OpenShift's. */
-export const changeForAuthority = (change: Change, name: AuthorityName): Change =>
-  onlyLeavingAs(change, authorityDetails[name].role);
+export const changeForAuthority = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
 
-export function custodyOf(world: World, whole: Change, name: AuthorityName): Custody {
+export function findCaHolders(world: World, whole: Change, name: CaName): CaHolders {
   const change = changeForAuthority(whole, name);
   const keepers = keepersOf(change, name);
   const order = authorityOrder(world, change, name);
@@ -140,25 +138,25 @@ const newestOf = (some: readonly Holding[]): Holding | undefined =>
     serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
   )[0];
 
-const holdingsOn = (world: World, host: string, name: AuthorityName): Holding[] => {
+const holdingsOn = (world: World, host: string, name: CaName): Holding[] => {
   const facts = world.hosts[host];
   if (!isReachable(facts)) return [];
   return facts.authority
-    .filter((holding) => authorityDetails[name].serial.test(holding.path))
+    .filter((holding) => caDetails[name].serial.test(holding.path))
     .map((holding) => ({ ...holding, host }));
 };
 
 /** It is not encrypted, or there is a key. */
-export const isReadableArchive = ({ stored }: ArchivedAuthority, change: Change): boolean =>
+export const isReadableArchive = ({ stored }: ArchivedCa, change: Change): boolean =>
   stored === undefined || change.settings.backup.identity !== undefined;
 
 /** For an unreachable host: the authority in its newest archive that has it and can be opened. */
-function archivedHoldings(world: World, change: Change, host: string, name: AuthorityName): Holding[] {
+function archivedHoldings(world: World, change: Change, host: string, name: CaName): Holding[] {
   if (isReachable(world.hosts[host])) return [];
   const usable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
   for (const archive of usable) {
     const places = archive.places.filter(
-      (holding) => authorityDetails[name].serial.test(holding.path) && hasCertificateAndKey(holding),
+      (holding) => caDetails[name].serial.test(holding.path) && hasCertificateAndKey(holding),
     );
     if (places.length > 0) return places.map((place) => ({ ...place, host, archive }));
   }
@@ -166,8 +164,8 @@ function archivedHoldings(world: World, change: Change, host: string, name: Auth
 }
 
 /** The declared hosts as the inventory lists them; when it cannot say, as they are declared. */
-function authorityOrder(world: World, change: Change, name: AuthorityName): string[] {
-  const { role, group } = authorityDetails[name];
+function authorityOrder(world: World, change: Change, name: CaName): string[] {
+  const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
   const listed = listedHosts(world, group, hosts, change);
   return [...listed, ...hosts.filter((host) => !listed.includes(host))];
@@ -175,7 +173,7 @@ function authorityOrder(world: World, change: Change, name: AuthorityName): stri
 function listedHosts({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
   if (!isReachable(inventory)) return [];
   const identities = hosts.map((host) => identityOf(host, change));
-  return unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
+  return undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
 }
 
 interface HoldingsFound {
@@ -190,13 +188,13 @@ interface HoldingsFound {
 
 function neededHandOvers(
   change: Change,
-  name: AuthorityName,
+  name: CaName,
   { order, held, leaving, holder, isLost }: HoldingsFound,
 ): HandOver[] {
   const keepers = keepersOf(change, name);
   const staying = order.filter((host) => host in keepers);
   const first = staying[0];
-  if (first === undefined || nobodyLeaves(change)) return [];
+  if (first === undefined || noHostLeaves(change)) return [];
   const newest = (host: string) =>
     newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
   const isAsNew = (holding: Holding | undefined) => holding !== undefined && isAsNewAs(holding, holder);
@@ -213,16 +211,16 @@ function neededHandOvers(
 }
 
 /** Who holds it among the masters that stay; empty when nobody does. */
-export function keeperOf(world: World, change: Change, name: AuthorityName): string {
-  const { holder } = custodyOf(world, withLeaving(change, {}), name);
+export function keeperOf(world: World, change: Change, name: CaName): string {
+  const { holder } = findCaHolders(world, withLeaving(change, {}), name);
   return holder?.host ?? "";
 }
 
 /** The staying host that holds the authority after the change; undefined if that is not known. */
-export function keeperAfter(world: World, change: Change, name: AuthorityName): string | undefined {
+export function keeperAfter(world: World, change: Change, name: CaName): string | undefined {
   const staying = keepersOf(change, name);
   if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
-  const { order, handOvers } = custodyOf(world, change, name);
+  const { order, handOvers } = findCaHolders(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
   // a host that is down may have a newer copy
   if (name === "etcd" && membersDown(change).length > 0) return undefined;
@@ -234,25 +232,25 @@ export const holdingInWords = ({ host, path, archive, certificate }: Holding): s
   `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
 
 /** Different authorities under one name; one sentence, with what was found where. */
-export function doubledAuthorities({ name, held }: Custody): string[] {
+export function doubledAuthorities({ name, held }: CaHolders): string[] {
   const whole = held.filter(hasCertificateAndKey);
   const others = whole.filter((holding) => !hasSameCertificate(holding.certificate, whole[0]?.certificate ?? []));
   return others.length === 0
     ? []
-    : [`${authorityDetails[name].what} is not one but several: ${whole.map(holdingInWords).join("; ")}`];
+    : [`${caDetails[name].what} is not one but several: ${whole.map(holdingInWords).join("; ")}`];
 }
 
 /** Drift that no update mends: the recorded holder has lost the authority, or there are several. */
 export function authorityNotes(world: World, change: Change, recorded: unknown): string[] {
-  const before = (recorded ?? {}) as Readonly<Partial<Record<AuthorityName, string>>>;
+  const before = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
-    const custody = custodyOf(world, withLeaving(change, {}), name);
+    const custody = findCaHolders(world, withLeaving(change, {}), name);
     const host = before[name] ?? "";
     const isAsked = host in keepersOf(change, name) && isReachable(world.hosts[host]);
     const isLost = isAsked && !custody.held.some((holding) => holding.host === host && hasCertificateAndKey(holding));
     const now = custody.holder === undefined ? "no declared master has it" : `it is on ${custody.holder.host} now`;
     return [
-      ...(isLost ? [`${host} held ${authorityDetails[name].what} and has it no more: ${now}`] : []),
+      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${now}`] : []),
       ...doubledAuthorities(custody),
     ];
   });

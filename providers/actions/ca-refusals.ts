@@ -1,12 +1,12 @@
 /** The reasons to refuse the hand-over of a certificate authority. */
-import { authorityDetails } from "../cluster/master/ca-transfer.ts";
+import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving } from "../engine/model/change-hosts.ts";
-import { nobodyLeaves } from "../engine/model/planner.ts";
+import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { Refusal, withoutDoubles } from "../formats/text/refusal.ts";
+import { Refusal, dedupeRefusals } from "../formats/text/refusal.ts";
 import {
-  type Custody,
+  type CaHolders,
   type Holding,
   changeForAuthority,
   doubledAuthorities,
@@ -19,12 +19,12 @@ import {
 } from "./ca-holders.ts";
 
 /** Nothing when nobody leaves: then nothing is handed over, and `read` tells what is wrong. */
-export function refuseHandOver(world: World, whole: Change, custody: Custody): Refusal[] {
+export function refuseHandOver(world: World, whole: Change, custody: CaHolders): Refusal[] {
   const change = changeForAuthority(whole, custody.name);
-  return nobodyLeaves(change) ? [] : withoutDoubles([...objectionsTo(world, change, custody)]);
+  return noHostLeaves(change) ? [] : dedupeRefusals([...objectionsTo(world, change, custody)]);
 }
 
-function* objectionsTo(world: World, change: Change, custody: Custody): Generator<Refusal> {
+function* objectionsTo(world: World, change: Change, custody: CaHolders): Generator<Refusal> {
   const leaving = custody.held.filter(({ host }) => isLeaving(host, change));
   for (const what of doubledAuthorities(custody))
     yield new Refusal("authority-doubled", `${what}; move away what is not the cluster's`, { about: custody.name });
@@ -38,15 +38,15 @@ function* objectionsTo(world: World, change: Change, custody: Custody): Generato
     if (ifReachable(world.hosts[target])?.openssl === false)
       yield new Refusal(
         "openssl-missing",
-        `${target}: openssl is not there to prove ${authorityDetails[custody.name].what} by, which ${source.host} hands over: install it`,
+        `${target}: openssl is not there to prove ${caDetails[custody.name].what} by, which ${source.host} hands over: install it`,
         { about: `${custody.name} ${target}` },
       );
   }
 }
 
 /** Every host that stays must trust every authority there is, or it is another cluster's. */
-export function refuseDistrusted(world: World, change: Change, { name, held, holder }: Custody): Refusal[] {
-  const { what, trust } = authorityDetails[name];
+export function refuseDistrusted(world: World, change: Change, { name, held, holder }: CaHolders): Refusal[] {
+  const { what, trust } = caDetails[name];
   const all = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);
   const distinct = all.filter(
     (holding, n) => !all.slice(0, n).some((other) => hasSameCertificate(holding.certificate, other.certificate)),
@@ -66,21 +66,21 @@ export function refuseDistrusted(world: World, change: Change, { name, held, hol
   });
 }
 
-const refuseSerial = ({ name }: Custody, { host, path, serial }: Holding): Refusal =>
+const refuseSerial = ({ name }: CaHolders, { host, path, serial }: Holding): Refusal =>
   new Refusal(
     "authority-serial",
-    `${host} leaves and holds ${authorityDetails[name].what} with a serial that is no hexadecimal number (${path}: "${serial}"): whether another is as new cannot be told; mend it, or move that authority away`,
+    `${host} leaves and holds ${caDetails[name].what} with a serial that is no hexadecimal number (${path}: "${serial}"): whether another is as new cannot be told; mend it, or move that authority away`,
     { about: `${host} ${path}` },
   );
 
-const refuseTorn = ({ name }: Custody, holding: Holding): Refusal =>
+const refuseTorn = ({ name }: CaHolders, holding: Holding): Refusal =>
   new Refusal(
     "authority-torn",
-    `${holding.host} leaves and holds ${authorityDetails[name].what} without its ${holding.key ? "ca.crt" : "ca.key"} (${holdingInWords(holding)}), and no other master holds it: put it back from a backup first`,
+    `${holding.host} leaves and holds ${caDetails[name].what} without its ${holding.key ? "ca.crt" : "ca.key"} (${holdingInWords(holding)}), and no other master holds it: put it back from a backup first`,
     { about: holdingInWords(holding) },
   );
 
-function refuseUncopied({ name }: Custody, holding: Holding): Refusal {
+function refuseUncopied({ name }: CaHolders, holding: Holding): Refusal {
   const why =
     holding.digest === "links"
       ? "there are links or special files in it"
@@ -89,7 +89,7 @@ function refuseUncopied({ name }: Custody, holding: Holding): Refusal {
         : "what it holds could not be read whole";
   return new Refusal(
     "authority-uncopied",
-    `${authorityDetails[name].what} cannot be handed over (${holdingInWords(holding)}): ${why}; copy ${authorityDetails[name].copied} to the next master by hand, and run this again`,
+    `${caDetails[name].what} cannot be handed over (${holdingInWords(holding)}): ${why}; copy ${caDetails[name].copied} to the next master by hand, and run this again`,
     { about: holdingInWords(holding) },
   );
 }

@@ -1,15 +1,15 @@
 /** Collects the optional facts about the cluster's objects, through a remaining master. */
-import { type BudgetFacts, budgetFacts, budgetProbe, largestAnswer } from "../cluster/api/disruption-budgets.ts";
+import { type PdbFacts, budgetFacts, budgetProbe, largestAnswer } from "../cluster/api/disruption-budgets.ts";
 import type { ClusterNode } from "../cluster/api/facts.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "../cluster/api/progress.ts";
 import { usesOpenShiftSdn } from "../cluster/api/sdn.ts";
-import { type LookAccess, masterToQuery } from "../engine/lifecycle/fact-access.ts";
+import { type FactSource, masterToQuery } from "../engine/lifecycle/fact-access.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
-import { askForOutput } from "../engine/lifecycle/step-context.ts";
+import { queryOutput } from "../engine/lifecycle/step-context.ts";
 import { type KnownHosts, leavingAs, returningHosts, stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
 import { nodeNames } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
-import { type Change, type World, isBeyondDraining } from "../engine/model/world.ts";
+import { type Change, type World, cannotBeDrained } from "../engine/model/world.ts";
 import { type Unknown, ifReachable, isReachable } from "../formats/facts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
@@ -21,7 +21,7 @@ export async function askForBudgets(
   nodes: readonly string[],
   change: KnownHosts,
   jobs = false,
-): Promise<BudgetFacts | Unknown> {
+): Promise<PdbFacts | Unknown> {
   try {
     const { stdout } = await host.ask(budgetProbe(nodes, jobs, nodeNames(nodes, change)), {
       what: "asking for the disruption budgets",
@@ -37,17 +37,17 @@ export async function askForBudgets(
 }
 
 /** Reads `world.budgets`, if a leaving host has a pod that a drain moves or deletes. */
-export async function lookAtBudgets(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectPdbs(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { cluster } = world;
   if (!isReachable(cluster)) return {};
   const nodes = Object.keys(leavingAs(change, "node")).filter(
     (name) =>
       (cluster.pods[name] ?? []).some((pod) => isEvictable(pod) || isFinished(pod)) &&
-      !isBeyondDraining(name, world, change),
+      !cannotBeDrained(name, world, change),
   );
   const jobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
-  let budgets: BudgetFacts | Unknown = { unknown: "no master to ask" };
+  let budgets: PdbFacts | Unknown = { unknown: "no master to ask" };
   for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
     budgets = await session.driver.probes.budgets(session.host(name, address), nodes, change, jobs);
     if (!("unknown" in budgets)) break;
@@ -56,14 +56,14 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
 }
 
 /** `world.sdn`, on a cluster that uses OpenShift SDN. */
-export async function collectSdn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectSdn(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const host = masterToQuery(session, world, change);
   const config = ifReachable(world.hosts[host?.name ?? ""])?.files.masterConfig?.text ?? "";
   return host === undefined || !usesOpenShiftSdn(config) ? {} : { sdn: await session.driver.probes.sdn(host) };
 }
 
 /** Reads `world.room`, if a node that leaves has its Node, or a leaving master has a pod that moves. */
-export async function lookAtRoom(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectCapacity(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const cluster = ifReachable(world.cluster);
   const matters = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
@@ -72,7 +72,7 @@ export async function lookAtRoom(session: LookAccess, world: World, change: Chan
 }
 
 /** `world.egress`, if a Node leaves, or a master returns that had egress settings. */
-export async function collectEgress(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectEgress(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const isNeeded =
     Object.keys(leavingAs(change, "node")).length > 0 ||
     Object.values(returningHosts(change)).some(({ egress }) => egress !== undefined);
@@ -90,7 +90,7 @@ export async function noteHeartbeats(context: StepContext): Promise<void> {
 
 export async function askForProof(context: StepContext, host: string): Promise<ProofFacts> {
   try {
-    return proofFacts(await askForOutput(context, host, proofProbe(), "asking how the cluster goes on", 60));
+    return proofFacts(await queryOutput(context, host, proofProbe(), "asking how the cluster goes on", 60));
   } catch (error) {
     return { nodes: [], leases: {}, pending: [], unknown: [messageOf(error)] };
   }

@@ -22,7 +22,7 @@ import {
   probePendingRequests,
   probeSecretCertificates,
 } from "../cluster/host/collect.ts";
-import { largestFile } from "../cluster/host/framed-output.ts";
+import { maxFileBytes } from "../cluster/host/framed-output.ts";
 import { askForInventory, askGit, compareInAnsible, readKeptCopies } from "../cluster/inventory/collect.ts";
 import { probeClusterLeftovers, probeHostLeftovers, probeSearchedNode } from "../cluster/leftovers/collect.ts";
 import { masterFacts, nodeFacts } from "../cluster/master/facts.ts";
@@ -34,7 +34,7 @@ import { nodeNames } from "../engine/model/identity.ts";
 import type { LocalFacts } from "../engine/model/world.ts";
 import type { Unreachable } from "../formats/facts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
-import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import { lockAll } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
@@ -43,8 +43,8 @@ import { askForBudgets } from "./collect-cluster.ts";
 import { surveyThrough } from "./etcd/collect.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
-  const options = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
-  return askHost(host, script, options, parse);
+  const options = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
+  return queryHost(host, script, options, parse);
 }
 
 async function probeThisMachine(access: ProbeContext): Promise<LocalFacts> {

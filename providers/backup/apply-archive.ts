@@ -22,7 +22,7 @@ import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { pathsBeyond } from "../cluster/master/pod-mounts.ts";
 import type { StoredFile } from "../engine/lifecycle/probes.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
-import { hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { serialFiles } from "../formats/archive-entries.ts";
 import { type BackupKind, type BackupPlace, backupPlace } from "../formats/backup-names.ts";
@@ -32,7 +32,7 @@ import type { Encryption } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver } from "./in-service.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
-import { type ArrivedFile, megabytes, receiveFile } from "./store/receive.ts";
+import { type ReceivedFile, megabytes, receiveFile } from "./store/receive.ts";
 import { storedFileSchema, successorOfLost } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import { checkCounts, orDiscard, parseAnswer, sealOnHost, storedBackup } from "./store/verify-copy.ts";
@@ -179,7 +179,7 @@ function listWhilePassing(compressed: boolean) {
   return { tap, done, failure };
 }
 
-type Hashed = Omit<ArrivedFile, "sha256"> & { readonly sha256: string };
+type Hashed = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
 
 const backupRecord = (place: BackupPlace, arrival: Hashed, files: number, takenAt: string): BackupRecord => ({
   ...storedBackup(place, arrival, arrival.sha256),
@@ -251,7 +251,7 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
   const paths = [...masterContent.paths, ...(step.mounted ?? [])];
   if (!step.withCredentials) return { ...masterContent, paths };
   const table = destroyableCredentials(step.host, context.change.settings.backup.directory);
-  const files = await probeDestroyableFiles(hostOfChange(context, step.host), table, root);
+  const files = await probeDestroyableFiles(remoteHostOf(context, step.host), table, root);
   const elsewhere = files.filter(({ path, listedAs = path }) => pathsBeyond(paths, [listedAs]).length > 0);
   return { ...masterContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
 }
@@ -261,7 +261,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
   const { session } = context;
   const { what: kind, leftOut = [] } = step;
   const take = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
-    takeArchive(hostOfChange(context, step.host), {
+    takeArchive(remoteHostOf(context, step.host), {
       ...(await backupOptions(context)),
       ...name,
       kind,

@@ -1,6 +1,6 @@
 /** The step that removes old backups once this run's set can take their place. */
 import type { StepContext } from "../engine/lifecycle/session.ts";
-import { hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 import { takingTurns } from "../remote/machine/concurrently.ts";
@@ -41,7 +41,7 @@ export function applyPrune(context: StepContext, { outOfService }: Step<"prune">
       outOfService,
       current: session.set,
       now: Date.now(),
-      host: (name) => hostOfChange(context, name),
+      host: (name) => remoteHostOf(context, name),
       say,
       warn: (text) => session.pages.log.warn(text),
     }),

@@ -18,10 +18,10 @@ import type { Unknown } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
 import { withoutQuotedOutput } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
-import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
+import { type RemoteHost, queryOrUnknown } from "../remote/host/host.ts";
 import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";
-import { openingBy } from "./store/open-archive.ts";
+import { decryptionOptionsFor } from "./store/open-archive.ts";
 
 /** Ends a loop of links. */
 const mostLinks = 20;
@@ -44,7 +44,7 @@ export async function readArchivedContents(
   { archive, paths }: NonNullable<ProfileQuery["restored"]>,
   settings: Settings,
 ): Promise<FileContents> {
-  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
   const isRestored = (path: string): boolean =>
     ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsBeyond(paths, [path]).length === 0;
@@ -71,7 +71,7 @@ export async function probeProfile(
   query: ProfileQuery,
 ): Promise<ProfileFacts | Unknown> {
   const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
-  const facts = await askOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
+  const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
   // the last lines of an answer that broke off may hold hashes
   if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
   if (query.restored === undefined) return facts;

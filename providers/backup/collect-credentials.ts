@@ -19,11 +19,11 @@ import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts
 import type { Settings } from "../formats/settings.ts";
 import { sh } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
-import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import { lookAtFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
-import { openingBy } from "./store/open-archive.ts";
+import { decryptionOptionsFor } from "./store/open-archive.ts";
 
 /** Without one of these no API starts; the rest is put back where an archive has it. */
 const essentials = [
@@ -92,7 +92,7 @@ async function readCredentials(
   isNamed: (path: string) => boolean,
   settings: Settings,
 ): Promise<ArchivedFile[]> {
-  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
   const wanted = paths.filter((path) => {
     const entry = entries.get(path);
@@ -160,6 +160,6 @@ done`;
 async function absentAmong(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
   const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
   const options = { what: "looking for the credentials that it needs", deadline: 30 };
-  const present = await askHost(host, script, options, (stdout) => stdout.split("\n"));
+  const present = await queryHost(host, script, options, (stdout) => stdout.split("\n"));
   return paths.filter((path) => !Array.isArray(present) || !present.includes(path));
 }

@@ -2,7 +2,7 @@
 import { masterPaths } from "../cluster/paths.ts";
 import { type BackupKind, backupRunIn, namePattern } from "../formats/backup-names.ts";
 import { groupBy } from "../formats/collections.ts";
-import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 export interface ListedBackup {
@@ -104,6 +104,6 @@ export function chooseBackupSet(
   const wanted = named === undefined ? "complete set of backups" : `complete set "${escapeControls(named)}"`;
   const seen = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;
   const remedy =
-    complete.length > 0 ? `name one of ${firstOfList(complete, 7)}` : "take one with `openshift-masters backup`";
+    complete.length > 0 ? `name one of ${truncatedList(complete, 7)}` : "take one with `openshift-masters backup`";
   throw new Refusal("no-backup", `there is no ${wanted} in ${folder}${seen}: ${remedy}`);
 }

@@ -5,7 +5,7 @@ import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { isEtcdApart } from "../formats/roles.ts";
-import { missingRisks, unlessRefused } from "../formats/text/refusal.ts";
+import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 /** By declared name. */
 export interface BrokenHosts {
@@ -43,7 +43,7 @@ export function orRetireInstead(world: World, change: Change, before: HostAddres
   const broken = brokenHosts(world, change);
   const some = [...broken.etcd];
   const view = stayingEtcd(world, change);
-  const members = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   if (members === undefined || isEtcdApart(stayingHosts(change)) || some.some((name) => before?.[name] === undefined))
     return "";
   const reasonsWith = (acknowledge: readonly string[]) =>

@@ -1,14 +1,14 @@
 /** Is there room for the pods that move? Reported for masters and nodes; `dependents.ts` refuses what must not stay Pending. */
 import { findDegradedApplications } from "../actions/drain/applications.ts";
-import { type RoomRehearsal, rehearseRoom } from "../actions/drain/capacity.ts";
+import { type ReschedulingResult, simulateRescheduling } from "../actions/drain/capacity.ts";
 import { namespacedName } from "../actions/drain/dry-run.ts";
 import { type UnplacedPod, cpuInWords, memoryInWords } from "../actions/drain/placement.ts";
 import type { Amounts } from "../cluster/api/capacity-facts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { leavingNodeNames } from "../engine/model/nodes.ts";
-import { countedNoun } from "../engine/pages/layout.ts";
+import { pluralize } from "../engine/pages/layout.ts";
 import { groupBy, sumOf } from "../formats/collections.ts";
-import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 export const checkRoom: PreflightCheck = (world, change) => {
@@ -19,7 +19,7 @@ export const checkRoom: PreflightCheck = (world, change) => {
     if (leavingNodeNames(change).length === 0) return { notes: [text] };
     return { passing: [new Refusal("room-unanswered", `${text}; make \`oc get pods --all-namespaces\` work first`)] };
   }
-  const room = rehearseRoom(facts, change);
+  const room = simulateRescheduling(facts, change);
   if (room.moving.length === 0) return {};
   const each = room.pending.map(({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`);
   const degraded = findDegradedApplications(room.moving, world).map(
@@ -32,10 +32,10 @@ export const checkRoom: PreflightCheck = (world, change) => {
 /** Capacity is tight if the evicted pods need this share of what is free, or if this share of all memory is requested. */
 const tightShare = { ofFree: 0.5, ofMemory: 0.8 };
 
-function roomInWords({ moving, free, memoryShare, pending }: RoomRehearsal): string {
+function roomInWords({ moving, free, memoryShare, pending }: ReschedulingResult): string {
   const amounts = ({ cpu, memory }: Amounts): string => `${cpuInWords(cpu)}, ${memoryInWords(memory)}`;
   const sum = (what: keyof Amounts): number => sumOf(moving, ({ asks }) => asks[what]);
-  const asked = `${countedNoun(moving.length, "pod asks", "pods ask")} for ${amounts({ cpu: sum("cpu"), memory: sum("memory") })}`;
+  const asked = `${pluralize(moving.length, "pod asks", "pods ask")} for ${amounts({ cpu: sum("cpu"), memory: sum("memory") })}`;
   if (free.hosts === 0) return `${asked}; no host that stays takes ${moving.length === 1 ? "it" : "them"}`;
   const isTight =
     pending.length > 0 ||
@@ -43,7 +43,7 @@ function roomInWords({ moving, free, memoryShare, pending }: RoomRehearsal): str
     (["cpu", "memory"] as const).some((what) => sum(what) > tightShare.ofFree * free[what]);
   if (!isTight) return moving.length === 1 ? "the evicted pod fits" : `the ${moving.length} evicted pods fit`;
   const [now, afterwards] = memoryShare.map((share) => `${Math.round(100 * share)} %`);
-  const hosts = `${countedNoun(free.hosts, "host has", "hosts have")} ${amounts(free)} free`;
+  const hosts = `${pluralize(free.hosts, "host has", "hosts have")} ${amounts(free)} free`;
   return `${asked}; ${hosts}; memory asked for: ${now ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
 }
 
@@ -55,12 +55,12 @@ function pendingInWords(pending: readonly UnplacedPod[]): string[] {
   const more = sumOf(groups.slice(mostPendingReasons), ([, some]) => some.length);
   return [
     ...groups.slice(0, mostPendingReasons).map(([why, some]) => {
-      const names = firstOfList(
+      const names = truncatedList(
         some.map(({ pod }) => namespacedName(pod)),
         2,
       );
       return `would stay Pending: ${names}, since ${escapeControls(why)}`;
     }),
-    ...(more === 0 ? [] : [`and ${countedNoun(more, "pod")} for other reasons: --diff`]),
+    ...(more === 0 ? [] : [`and ${pluralize(more, "pod")} for other reasons: --diff`]),
   ];
 }

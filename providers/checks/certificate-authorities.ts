@@ -1,17 +1,17 @@
 /** A certificate authority on a leaving host must reach a host that stays. */
 import {
-  type Custody,
+  type CaHolders,
   authorityLost,
   changeForAuthority,
-  custodyOf,
+  findCaHolders,
   doubledAuthorities,
   keepersOf,
 } from "../actions/ca-holders.ts";
 import { refuseDistrusted, refuseHandOver } from "../actions/ca-refusals.ts";
-import { authorityDetails } from "../cluster/master/ca-transfer.ts";
+import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
-import { nobodyLeaves } from "../engine/model/planner.ts";
+import { type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
+import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
@@ -21,13 +21,13 @@ import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
 export const checkAuthorities: PreflightCheck = (world, whole) => {
   const judgements = (["openshift", "etcd"] as const).map((name) => {
     const change = changeForAuthority(whole, name);
-    const custody = custodyOf(world, change, name);
+    const custody = findCaHolders(world, change, name);
     return {
       refusals: [...refuseHandOver(world, change, custody), ...refuseLostAuthority(world, change, custody)],
       notes: authorityCustodyNotes(world, change, custody),
     };
   });
-  const { refusals, notes } = joinJudgements(judgements);
+  const { refusals, notes } = mergeCheckResults(judgements);
   const left = notes.includes(newAuthorityNote)
     ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
     : [];
@@ -35,11 +35,11 @@ export const checkAuthorities: PreflightCheck = (world, whole) => {
 };
 
 /** Nobody has it any more, and a host that might have had it cannot be asked. */
-function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: Custody): Refusal[] {
+function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: CaHolders): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
   // the first of [etcd] has it, and is to come back
   if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
-  const { what } = authorityDetails[name];
+  const { what } = caDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
   return leavingHostNames(change)
     .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
@@ -62,11 +62,11 @@ const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.i
 const newAuthorityNote =
   "etcd has no certificate authority any more: until there is a new one, no member can be added and no certificate of etcd renewed";
 
-function authorityCustodyNotes(world: World, change: Change, custody: Custody): string[] {
+function authorityCustodyNotes(world: World, change: Change, custody: CaHolders): string[] {
   const { order, holder, name } = custody;
   const staying = keepersOf(change, name);
-  const { what, group } = authorityDetails[name];
-  const nobody = nobodyLeaves(change);
+  const { what, group } = caDetails[name];
+  const nobody = noHostLeaves(change);
   const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
   const unanswered = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
   const isLost =

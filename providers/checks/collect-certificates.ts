@@ -1,7 +1,7 @@
 /** Finds the certificates that expire soon, on all declared hosts, and the certificate requests that are pending. */
 import type { CertificateList, PendingRequest, StoredCertificate } from "../cluster/host/certificates.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "../cluster/master/configured-files.ts";
-import type { LookAccess } from "../engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../engine/lifecycle/fact-access.ts";
 import type { World } from "../engine/model/world.ts";
 import { type Unknown, ifReachable } from "../formats/facts.ts";
 import { addressesOf } from "../formats/roles.ts";
@@ -28,7 +28,7 @@ export interface CertificateReport {
 
 async function listCertificatesOf(
   host: RemoteHost,
-  session: LookAccess,
+  session: FactSource,
   world: World,
 ): Promise<CertificateList | Unknown> {
   const facts = world.hosts[host.name] ?? world.nodes[host.name];
@@ -40,7 +40,7 @@ async function listCertificatesOf(
 }
 
 /** Never throws. */
-export async function collectCertificateReport(session: LookAccess, world: World): Promise<CertificateReport> {
+export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {
   const { probes, clock } = session.driver;
   const { masters, etcd, nodes } = session.settings;
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));

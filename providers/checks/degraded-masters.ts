@@ -8,7 +8,12 @@ import {
   rejoiningMasters,
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
-import { type Judgement, type MasterFault, type PreflightCheck, formatFault } from "../engine/model/check-result.ts";
+import {
+  type PreflightResult,
+  type MasterFault,
+  type PreflightCheck,
+  formatFault,
+} from "../engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../engine/model/health/health.ts";
 import { nodeNameOf } from "../engine/model/identity.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -27,7 +32,11 @@ export const checkDegradedMasters: PreflightCheck = (world, change) => {
 };
 
 /** Without controllers, evicted pods are not replaced. Repairs of etcd and returns are never held up by this. */
-function judgeRemainingControllers(all: readonly MasterFault[], world: World, change: Change): Partial<Judgement> {
+function judgeRemainingControllers(
+  all: readonly MasterFault[],
+  world: World,
+  change: Change,
+): Partial<PreflightResult> {
   if (leavingMasters(change).length === 0 && !hasOperation(change, "nodeRemoval")) return {};
   const masters = stayingMasters(change);
   const faults = all.filter(({ part }) => part === "controllers");

@@ -4,7 +4,7 @@ import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
 import { isLeaving, leavesAs, leavingHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { successorOf } from "../engine/model/declared-hosts.ts";
-import { membersFitting, stayingEtcd } from "../engine/model/members.ts";
+import { matchingMembers, stayingEtcd } from "../engine/model/members.ts";
 import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { isReachable } from "../formats/facts.ts";
@@ -70,7 +70,7 @@ function ofCluster(name: string, { world, change }: DestructionFacts): string | 
   const view = stayingEtcd(world, change);
   if (view === undefined || !isReachable(cluster) || cluster.unknown.length > 0)
     return "no master that stays could say whether the cluster still has it";
-  const [member] = membersFitting(name, change, view.etcd.members);
+  const [member] = matchingMembers(name, change, view.etcd.members);
   if (member !== undefined) return `it is still the etcd member ${member.id}`;
   if (cluster.nodes.some((node) => node.name === name)) return "its Node is still there";
   const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);

@@ -13,10 +13,10 @@ import { isCordonedOrOutOfPool, nodeStanding, nodeStandingInWords } from "../act
 import type { PodFacts } from "../cluster/api/facts.ts";
 import { etcdPod } from "../cluster/paths.ts";
 import { leavesAs, leavingAs, leavingHostNames } from "../engine/model/change-hosts.ts";
-import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
+import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
-import { type Change, type World, isAcceptedGone, isBeyondDraining } from "../engine/model/world.ts";
+import { type Change, type World, isAcknowledgedGone, cannotBeDrained } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
@@ -25,22 +25,22 @@ import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 export const checkDrains: PreflightCheck = (world, change) => {
   // a blocked node does not hold up the drains of the others
   const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
-  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): Judgement[] => {
+  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const moves = pods.filter(isEvictable);
     const risks = { refusals: refuseRiskyPods(name, moves, change.settings.acknowledge), passing: [], notes: [] };
     // such a host is refused already; its risks belong in the same `acknowledge` line as `host-gone`
-    if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [risks];
+    if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [risks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletes = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
-    if ((moves.length === 0 && !deletes) || isBeyondDraining(name, world, change)) return [risks];
+    if ((moves.length === 0 && !deletes) || cannotBeDrained(name, world, change)) return [risks];
     const judged = judgeRehearsal(name, pods, world, change);
     return [risks, goesOn && isLeavingNode(name, change) ? withBlocksAsNotes(judged) : judged];
   });
-  return joinJudgements(judgements);
+  return mergeCheckResults(judgements);
 };
 
-function withBlocksAsNotes({ passing, notes, ...judged }: Judgement): Judgement {
+function withBlocksAsNotes({ passing, notes, ...judged }: PreflightResult): PreflightResult {
   const blocks = passing.filter(({ code }) => code === "drain-blocked");
   return {
     ...judged,
@@ -77,7 +77,7 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
 }
 
 /** Rehearses the drain. A budget's refusal may pass, once its pods have become ready. */
-function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): Judgement {
+function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${drainInWords(pods, podsToMove(name, world))}`;
   const after = leftByEarlierRun(name, world, change);

@@ -27,7 +27,7 @@ import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
 import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
-import { unlessRefused } from "../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
 export const changedRisk = { machine: "machine-changed", member: "member-changed" } as const;
@@ -102,7 +102,7 @@ export function currentIdentities(world: World, change: Change): RememberedHosts
     all.map(([name, facts]) => {
       const machine =
         isReachable(facts) && "identity" in facts ? (facts.identity as { machineId: string }).machineId : "";
-      const member = name in hosts ? unlessRefused(() => memberOfHost(name, change, members)?.id) : undefined;
+      const member = name in hosts ? undefinedIfRefused(() => memberOfHost(name, change, members)?.id) : undefined;
       const node = name in hosts ? (nodes.get(name) ?? 0) : 0;
       return [name, validIdentity({ machine, member, node: node > 0 ? String(node) : undefined })];
     }),

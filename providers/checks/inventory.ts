@@ -15,16 +15,16 @@ import {
   stayingMasters,
   undeclaredLeaving,
 } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, refusalsFrom } from "../engine/model/check-result.ts";
+import { type PreflightCheck, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
-import { nobodyLeaves } from "../engine/model/planner.ts";
+import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { templatedHosts } from "../formats/inventory/model/host-names.ts";
-import { escapeControls, firstOfList } from "../formats/text/quote.ts";
-import { Refusal, refusalTexts, unlessRefused } from "../formats/text/refusal.ts";
+import { escapeControls, truncatedList } from "../formats/text/quote.ts";
+import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
@@ -41,7 +41,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const { texts } = world.inventory;
   const identities = stayingMasters(change).map((name) => identityOf(name, change));
   let listed: readonly string[] = [];
-  const wrong = refusalsFrom(() => {
+  const wrong = catchRefusals(() => {
     listed = hostsInGroupOrder(texts.read(), "masters", identities);
   }).map((why) => why.at(`the inventory is not understood (${where})`));
   if (wrong.length > 0) return { refusals: wrong };
@@ -55,7 +55,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     });
   const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
   const ofAnsible = ansibleNotes(world).map(there);
-  const hidden = unlessRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
+  const hidden = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // where they may hide a host, its refusal or note names the unread files too
   const routine = [
     ...unread.map(there),
@@ -81,18 +81,18 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
 /** What lies beside the inventory and bears on the change. */
 function* notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unseen = [], through } = inventory;
-  const varsPaths = nobodyLeaves(change) ? [] : (unlessRefused(() => varsOfLeaving(inventory, change)) ?? []);
+  const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => varsOfLeaving(inventory, change)) ?? []);
   const isLeavingVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
   if (through !== undefined) yield `the inventory is ${inventoryPlace(inventory)}, ${through}`;
-  yield* unlessRefused(() => strayNotes(inventory)) ?? [];
+  yield* undefinedIfRefused(() => strayNotes(inventory)) ?? [];
   if (notRead.length > 0)
-    yield `Ansible does not read these files of the inventory's folder: ${firstOfList(notRead, 10)}`;
+    yield `Ansible does not read these files of the inventory's folder: ${truncatedList(notRead, 10)}`;
   if (unseen.length > 0)
-    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${firstOfList(unseen, 10)}`;
+    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${truncatedList(unseen, 10)}`;
   for (const path of inventory.scripts ?? [])
     yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
-  if (!nobodyLeaves(change)) yield* unlessRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
+  if (!noHostLeaves(change)) yield* undefinedIfRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
   yield* firstNotes(
     (change.settings.inventory.moveHostVars ? [] : varsPaths).map(
       (path) =>
@@ -105,7 +105,7 @@ function* notesBesideInventory(inventory: InventoryFacts, world: World, change: 
       .filter(({ path }) => !isLeavingVars(path))
       .map(
         ({ path, lines }) =>
-          `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`,
+          `${path} names a host that leaves (line ${truncatedList(lines.map(String), 10)}): look whether that is still right`,
       ),
     "files of variables name a host that leaves",
   );
@@ -127,7 +127,7 @@ function strayNotes(inventory: InventoryFacts): string[] {
   const alone = [...new Set(strays.flatMap((file) => file.alone))];
   const paths = strays.map(({ path }) => path);
   return [
-    `openshift-ansible's playbooks read ${firstOfList(paths, 4)} too, though a bare ansible does not${alone.length === 0 ? "" : `, and with that ${firstOfList(alone, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
+    `openshift-ansible's playbooks read ${truncatedList(paths, 4)} too, though a bare ansible does not${alone.length === 0 ? "" : `, and with that ${truncatedList(alone, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
   ];
 }
 
@@ -147,7 +147,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
       if (![name, ...addresses].some(mayName)) return [];
       const lines = linesNaming(text, whole);
       if (lines.length === 0) return [];
-      return `${path} still names ${name} afterwards, in line ${firstOfList(lines.map(String), 10)}: look whether that is still right`;
+      return `${path} still names ${name} afterwards, in line ${truncatedList(lines.map(String), 10)}: look whether that is still right`;
     });
   });
   return [
@@ -171,9 +171,9 @@ function hiddenHostNotes(all: Inventories, world: World, change: Change, before:
   ].filter((name) => namesInInventory(all, identityOf(name, change)).size === 0);
   if (hidden.length === 0) return [];
   const note = (names: readonly string[], why: string): string =>
-    `the inventory has ${firstOfList(names, 10)} by no name or address, and ${why}`;
+    `the inventory has ${truncatedList(names, 10)} by no name or address, and ${why}`;
   const templated = templatedHosts(all.resolved);
-  const template = `the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
+  const template = `the ansible_host of ${truncatedList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
   const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)];
   if (reasons.length > 0) return reasons.map((why) => note(hidden, why));
   // the inventory is edited after the Node is deleted, so an earlier run may have taken out one that has none

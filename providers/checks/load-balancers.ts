@@ -4,9 +4,9 @@ import { dispensableSections } from "../actions/pools/emptied-pools.ts";
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
 import { apiThroughBalancer, backendOf, isMaintained, isRowOf, servedAlone } from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
-import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
+import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
 import { withLeavingNodes } from "../engine/model/nodes.ts";
-import { isAtRest } from "../engine/model/planner.ts";
+import { hasNoOperations } from "../engine/model/planner.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
@@ -17,7 +17,7 @@ import { type FileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
-import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { brokenHosts } from "./broken-hosts.ts";
 import { judgeSharedBalancer } from "./shared-balancers.ts";
 
@@ -29,7 +29,7 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
     return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
   });
   const shared = Object.keys(world.balancers).map((name) => judgeSharedBalancer(name, world, change));
-  return joinJudgements([...judgements, ...shared, { notes: commandPoolNotes(change) }]);
+  return mergeCheckResults([...judgements, ...shared, { notes: commandPoolNotes(change) }]);
 };
 
 /** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */
@@ -49,7 +49,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
 
 /** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
-  isAtRest(change) || hasOperation(change, "return")
+  hasNoOperations(change) || hasOperation(change, "return")
     ? []
     : Object.entries(change.settings.loadBalancers)
         .filter(([, entry]) => entry.kind === "command")
@@ -64,11 +64,11 @@ function judgeLoadBalancer(
   facts: BalancerFacts,
   change: Change,
   broken: ReadonlySet<string> = new Set(),
-): Judgement {
+): PreflightResult {
   const settings = change.settings.loadBalancers[name];
   if (settings?.kind !== "haproxy") return { refusals: [], passing: [], notes: [] };
   const { config, service } = settings;
-  const refusal = (code: RefusalCode, why: string): Judgement => ({
+  const refusal = (code: RefusalCode, why: string): PreflightResult => ({
     refusals: [new Refusal(code, `${name}: ${why}`, { about: name })],
     passing: [],
     notes: [],
@@ -86,7 +86,7 @@ function judgeLoadBalancer(
     );
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const linesOf = (hosts: readonly HostIdentity[]) =>
-    hosts.flatMap((host) => unlessRefused(() => apiLines(facts.config, host)) ?? []);
+    hosts.flatMap((host) => undefinedIfRefused(() => apiLines(facts.config, host)) ?? []);
   const entries = linesOf(identities);
   const working = linesOf(identities.filter((host) => !broken.has(host.name)));
   const down = (facts.stats ?? []).filter(
@@ -106,7 +106,7 @@ function judgeLoadBalancer(
         { about: `${name} ${row.backend}/${row.server}` },
       ),
   );
-  const binds = (unlessRefused(() => bindsFor(facts.config, identities)) ?? []).filter(
+  const binds = (undefinedIfRefused(() => bindsFor(facts.config, identities)) ?? []).filter(
     ({ port }) => port !== undefined,
   );
   if (!facts.listening || (!facts.through.ready && broken.size !== identities.length))
@@ -177,7 +177,7 @@ interface LoneServer {
 function loneServersIn(world: World, change: Change): LoneServer[] {
   // the only master cannot leave its pools at all; the check of the quorum notes that
   if (
-    isAtRest(change) ||
+    hasNoOperations(change) ||
     hasOperation(change, "return") ||
     stayingMasters(change).length === 1 ||
     change.settings.restart === "later"
@@ -188,7 +188,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
     const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
     return stayingMasters(change).flatMap((name) => {
       const node = identityAtBalancer(facts, name, change);
-      const sections = unlessRefused(() => servedAlone(facts.config, node, leaving)) ?? [];
+      const sections = undefinedIfRefused(() => servedAlone(facts.config, node, leaving)) ?? [];
       return sections.map((section) => ({ balancer, name, section, risk: loneServerRisk(backendOf(section)) }));
     });
   });
@@ -205,7 +205,9 @@ export const dispensablePools = (world: World, change: Change): DispensablePool[
   Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
     const settings = change.settings.loadBalancers[balancer];
     if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
-    const sections = unlessRefused(() => dispensableSections(facts.config, facts, settings, withLeavingNodes(change)));
+    const sections = undefinedIfRefused(() =>
+      dispensableSections(facts.config, facts, settings, withLeavingNodes(change)),
+    );
     return (sections ?? []).map((section) => ({
       balancer,
       section,
@@ -247,8 +249,8 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
 };
 
 /** Reports all pools at once: a plan stops at the first, and its `acknowledge` line would lack the others. */
-export function judgeDispensablePools(pools: readonly DispensablePool[], change: Change): Judgement {
-  return joinJudgements(
+export function judgeDispensablePools(pools: readonly DispensablePool[], change: Change): PreflightResult {
+  return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, some]) => {
       const [{ risk }] = some;
       const place = `${some.map(({ balancer }) => balancer).join(", ")}: ${escapeControls(section)}`;

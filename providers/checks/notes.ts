@@ -1,8 +1,8 @@
 /** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease and postponed restarts. */
-import { custodyOf } from "../actions/ca-holders.ts";
+import { findCaHolders } from "../actions/ca-holders.ts";
 import { describeRemainingLeader, leaseHolders } from "../cluster/api/leases.ts";
-import type { AuthorityName } from "../cluster/archive/archived-ca.ts";
-import { authorityDetails } from "../cluster/master/ca-transfer.ts";
+import type { CaName } from "../cluster/archive/archived-ca.ts";
+import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../cluster/paths.ts";
 import {
   leavesAs,
@@ -14,16 +14,16 @@ import {
 } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { mastersAwaitingRestart, mastersRestartedAfterReturn } from "../engine/model/restart-reasons.ts";
-import { type Change, type World, isAcceptedGone } from "../engine/model/world.ts";
-import { hostsInBrief } from "../engine/pages/outline.ts";
+import { type Change, type World, isAcknowledgedGone } from "../engine/model/world.ts";
+import { formatHosts } from "../engine/pages/outline.ts";
 import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
-import { unlessRefused } from "../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
 /** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
   notes: retiringHosts(change)
-    .filter((name) => isAcceptedGone(name, world, change))
+    .filter((name) => isAcknowledgedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
       const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
@@ -47,12 +47,12 @@ const whenItReturns =
   `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
 
 function skippedHandOver(world: World, change: Change, name: string): string {
-  const taken = (["openshift", "etcd"] as const satisfies readonly AuthorityName[]).flatMap((authority) => {
-    const { handOvers } = custodyOf(world, change, authority);
+  const taken = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((authority) => {
+    const { handOvers } = findCaHolders(world, change, authority);
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
     return archives
       .slice(0, 1)
-      .map((copy) => ({ what: authorityDetails[authority].what, from: `${copy.archive} of ${copy.takenAt}` }));
+      .map((copy) => ({ what: caDetails[authority].what, from: `${copy.archive} of ${copy.takenAt}` }));
   });
   if (taken.length === 0) return "handing over what it holds of the certificate authorities";
   return `handing over the certificate authorities it holds (${taken.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
@@ -88,17 +88,17 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   if (later.length > 0)
     return {
       left: [
-        `run \`pulumi up\` again afterwards: it restarts the API of ${hostsInBrief(later, change)}, whose configuration was edited by an interrupted run`,
+        `run \`pulumi up\` again afterwards: it restarts the API of ${formatHosts(later, change)}, whose configuration was edited by an interrupted run`,
       ],
     };
-  const hosts = unlessRefused(() => mastersAwaitingRestart(world, change)) ?? [];
+  const hosts = undefinedIfRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
   const gone = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });
   if (gone.length === 0) return {};
   const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
   return {
     left: [
-      `start no etcd on ${hostsInBrief(gone, change)}: ${apis} would ask it until restarted, which openshift-masters:restart: now does`,
+      `start no etcd on ${formatHosts(gone, change)}: ${apis} would ask it until restarted, which openshift-masters:restart: now does`,
     ],
   };
 };

@@ -2,17 +2,17 @@
 import { etcdConfReader } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, refusalsFrom } from "../engine/model/check-result.ts";
+import { type PreflightCheck, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { clusterPlans } from "../engine/model/planner.ts";
-import { countedNoun } from "../engine/pages/layout.ts";
-import { hostsInBrief } from "../engine/pages/outline.ts";
+import { pluralize } from "../engine/pages/layout.ts";
+import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
 import { unmarkedNotes } from "../formats/shell-assignments.ts";
-import { escapeControls, firstOfList } from "../formats/text/quote.ts";
-import { unlessRefused } from "../formats/text/refusal.ts";
+import { escapeControls, truncatedList } from "../formats/text/quote.ts";
+import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { acceptingLoneServers } from "./load-balancers.ts";
 
 export const checkNodes: PreflightCheck = (world) => ({
@@ -27,7 +27,7 @@ export const checkNodes: PreflightCheck = (world) => ({
 
 /** Flannel is edited on declared hosts only. */
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
-  const steps = unlessRefused(() => change.planners.flannel(world, change)) ?? [];
+  const steps = undefinedIfRefused(() => change.planners.flannel(world, change)) ?? [];
   const gone = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
   if (gone.length === 0 || !isReachable(world.cluster)) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
@@ -39,10 +39,10 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
     )
     .map(({ name }) => escapeControls(name));
   if (others.length === 0) return {};
-  const nodes = `${countedNoun(others.length, "Node")} that nobody declares (${firstOfList(others, 3)})`;
+  const nodes = `${pluralize(others.length, "Node")} that nobody declares (${truncatedList(others, 3)})`;
   return {
     left: [
-      `flannel keeps the endpoint of ${hostsInBrief(gone, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
+      `flannel keeps the endpoint of ${formatHosts(gone, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
     ],
   };
 };
@@ -57,7 +57,7 @@ export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
     return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, some]) => {
       const lines = some.map(({ line }) => String(line));
       const effect = isHarmless ? "a shell tries it as a command and goes on" : "etcd's next start may fail on it";
-      const text = `${masterPaths.etcdConf} line ${firstOfList(lines, 5)} is neither a setting nor a comment, and ${effect}; if it is a note, put a # before it`;
+      const text = `${masterPaths.etcdConf} line ${truncatedList(lines, 5)} is neither a setting nor a comment, and ${effect}; if it is a note, put a # before it`;
       return { host, text };
     });
   });
@@ -74,7 +74,7 @@ export const checkEdits: PreflightCheck = (world, change) => {
   // other checks report silent hosts, the quorum, and pools of one server
   return {
     refusals: clusterPlans(change)
-      .flatMap((plan) => refusalsFrom(() => plan(world, accepting)))
+      .flatMap((plan) => catchRefusals(() => plan(world, accepting)))
       .filter(({ code }) => code !== "removal-unsafe"),
   };
 };

@@ -2,7 +2,7 @@
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
 import { portOfApi } from "../cluster/haproxy/probe.ts";
 import { allWithRole, returningMasters } from "../engine/model/change-hosts.ts";
-import type { Judgement } from "../engine/model/check-result.ts";
+import type { PreflightResult } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -12,9 +12,9 @@ import { allBinds, bindInWords } from "../formats/haproxy/binds.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../formats/settings.ts";
 import { escapeControls } from "../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-export function judgeSharedBalancer(name: string, world: World, change: Change): Partial<Judgement> {
+export function judgeSharedBalancer(name: string, world: World, change: Change): Partial<PreflightResult> {
   const [entry, facts] = [change.settings.loadBalancers[name], ifReachable(world.balancers[name])];
   if (entry?.kind !== "haproxy" || facts === undefined) return {};
   const isMaster = name in allWithRole(change, "master") || name in returningMasters(change);
@@ -38,7 +38,7 @@ export function judgeSharedBalancer(name: string, world: World, change: Change):
 function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): string[] {
   const identity = identityOf(name, change);
   const port = hostApiPort(identity);
-  const bind = unlessRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
+  const bind = undefinedIfRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
   if (bind !== undefined)
     return [`haproxy binds ${bindInWords(bind)}, and this master's API uses the same port: give haproxy another port`];
   const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));
@@ -51,7 +51,7 @@ const isLoopback = ({ machine }: ServerLine): boolean => /^(?:127\.|::1$|localho
 
 /** Loopback lines for the API, or in a pool with other hosts. A local service in a pool of its own is not the cluster's. */
 function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined): ServerLine[] {
-  const servers = unlessRefused(() => config.servers) ?? [];
+  const servers = undefinedIfRefused(() => config.servers) ?? [];
   return servers.filter(isLoopback).filter(({ section, address }) => {
     const port = portPart(address);
     const isPeer = (other: ServerLine): boolean =>

@@ -3,7 +3,7 @@
  * the configuration. So there is always an order that leads out, also for a lost machine and a begun retirement.
  */
 import { isEmptyMachine } from "../cluster/master/facts.ts";
-import { type Situation, settleOperation } from "../engine/ledger/decision.ts";
+import { type DecisionInput, settleOperation } from "../engine/ledger/decision.ts";
 import {
   type Ledger,
   type ListedOperation,
@@ -23,9 +23,9 @@ import { hostAndPort } from "../formats/etcd/conf.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
 import { clientUrls } from "../formats/master-config.ts";
 import { mastersWithoutEtcd } from "../formats/settings.ts";
-import { firstOfList } from "../formats/text/quote.ts";
+import { truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
-import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
 /**
@@ -43,7 +43,7 @@ type Conflict = readonly [
   kinds: readonly Kind[],
   otherKinds: readonly Kind[],
   code: RefusalCode,
-  unless?: (arrival: Participant, situation: Situation) => boolean,
+  unless?: (arrival: Participant, situation: DecisionInput) => boolean,
 ];
 
 /** The pairs that need two runs. All others may share one. */
@@ -73,7 +73,7 @@ export interface SharedRun {
 }
 
 /** @param presentNodes the leaving nodes that still have their Nodes; the others only leave files */
-export function shareRun(decided: Ledger, situation: Situation, presentNodes: readonly string[]): SharedRun {
+export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes: readonly string[]): SharedRun {
   const present = new Set(presentNodes);
   const all = listOperations(decided)
     .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || present.has(name)))
@@ -109,23 +109,23 @@ export function shareRun(decided: Ledger, situation: Situation, presentNodes: re
 }
 
 /** A master returns without a member, and its retirement has not removed it from the APIs' lists of members. */
-const staysListedAsMember = ({ name, operation }: Participant, situation: Situation): boolean =>
+const staysListedAsMember = ({ name, operation }: Participant, situation: DecisionInput): boolean =>
   isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, situation);
 
-function isListedReplacement({ name, kind }: Participant, situation: Situation): boolean {
+function isListedReplacement({ name, kind }: Participant, situation: DecisionInput): boolean {
   return kind === "replacement" && isListedAsMember(name, situation);
 }
 
-function isListedAsMember(name: string, { world, change }: Situation): boolean {
+function isListedAsMember(name: string, { world, change }: DecisionInput): boolean {
   const identity = identityOf(name, change);
   return stayingMasters(change).some((master) => {
     const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
-    const urls = unlessRefused(() => clientUrls(text)) ?? [];
+    const urls = undefinedIfRefused(() => clientUrls(text)) ?? [];
     return urls.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? ""));
   });
 }
 
-function asParticipant(listed: ListedOperation, situation: Situation): Participant {
+function asParticipant(listed: ListedOperation, situation: DecisionInput): Participant {
   const { name, role, operation } = listed;
   const kind = kindOf(listed, situation);
   const before = situation.ledger.hosts[name]?.operations?.[role];
@@ -137,7 +137,7 @@ function asParticipant(listed: ListedOperation, situation: Situation): Participa
   return { ...listed, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
 }
 
-function kindOf({ name, role, operation }: ListedOperation, { world, change }: Situation): Kind {
+function kindOf({ name, role, operation }: ListedOperation, { world, change }: DecisionInput): Kind {
   if (operation.direction === "out")
     return ({ master: "retirement", etcd: "member removal", node: "node retirement" } as const)[role];
   if (role === "etcd") return hasMember(name, world, change) === false ? "rejoin" : "late rejoin";
@@ -160,7 +160,7 @@ const titles: Readonly<Record<Kind, string>> = {
 };
 
 const namesOf = (some: readonly Participant[]): string =>
-  firstOfList(
+  truncatedList(
     some.map(({ name }) => name),
     3,
   );
@@ -169,7 +169,7 @@ const describe = (some: readonly Participant[]): string =>
   [...groupBy(some, ({ kind }) => titles[kind])].map(([title, same]) => `${title} of ${namesOf(same)}`).join(" and ");
 
 /** Only the first conflict is reported, since its way out may resolve the others. */
-function refuseConflict(all: readonly Participant[], situation: Situation): Refusal[] {
+function refuseConflict(all: readonly Participant[], situation: DecisionInput): Refusal[] {
   for (const [kinds, otherKinds, code, unless] of conflicts) {
     const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, situation) !== true);
     const others = all.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
@@ -184,7 +184,7 @@ function refuseConflict(all: readonly Participant[], situation: Situation): Refu
 function wayOut(
   arrivals: readonly Participant[],
   others: readonly Participant[],
-  { isFirstRun, change }: Situation,
+  { isFirstRun, change }: DecisionInput,
 ): string {
   const postponed = [others, arrivals].find((some) => some.every(({ isNew }) => isNew));
   if (postponed !== undefined)
@@ -199,7 +199,7 @@ function wayOut(
   return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
 }
 
-function refuseTwiceOnOneHost(all: readonly Participant[], { change }: Situation): Refusal[] {
+function refuseTwiceOnOneHost(all: readonly Participant[], { change }: DecisionInput): Refusal[] {
   const members = new Set(all.flatMap(({ name, kind }) => (kind === "member removal" ? [name] : [])));
   return all.flatMap(({ name, kind, operation }) => {
     if (kind === "node retirement" && members.has(name)) {

@@ -2,11 +2,11 @@
 import type { Asker, Finding } from "../cluster/leftovers/finding.ts";
 import { leavingHostNames } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
-import { nobodyLeaves } from "../engine/model/planner.ts";
+import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { groupBy } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
-import { firstOfList } from "../formats/text/quote.ts";
+import { truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 import { isLeftToPeople, leftoverFindings } from "./leftovers/findings.ts";
@@ -42,7 +42,7 @@ export function refuseAskingInVain(world: World, change: Change): Refusal[] {
 
 /** A stale mention must not block a retirement, but a client that asks only the leaving master would lose the API. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
-  if (world.leftovers === undefined || nobodyLeaves(change)) return {};
+  if (world.leftovers === undefined || noHostLeaves(change)) return {};
   const all = leftoverFindings(world, change);
   const missed = unsearchedPlaces(world);
   const removals = leavingHostNames(change).flatMap((leaving) =>
@@ -71,7 +71,7 @@ function placesLeft(all: readonly Finding[]): string[] {
     const lines = [...new Set(some.flatMap((finding) => finding.lines))].map(String);
     const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
     const who = [...new Set(some.map(({ leaving }) => leaving))];
-    return `${what} names ${firstOfList(who, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${firstOfList(lines, 3)})`}`;
+    return `${what} names ${truncatedList(who, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}`;
   });
 }
 
@@ -83,7 +83,7 @@ function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
       const on = [...new Set(findings.map((finding) => finding.on))];
       return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
     });
-    return `${type} (${firstOfList(places, 4)})`;
+    return `${type} (${truncatedList(places, 4)})`;
   });
   return fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`];
 }
@@ -92,7 +92,7 @@ function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
 function describeRemaining(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
   const names = [...new Set(left.map(({ leaving }) => leaving))];
-  const who = `${firstOfList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
+  const who = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
   return findingsInWords(left, (outcome) => (isLeftToPeople(outcome) ? outcome.left : "")).map(
     (place) => `${who} named in a place that is left to you: ${place}`,
   );

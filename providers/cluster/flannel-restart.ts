@@ -4,9 +4,9 @@
  * Restart=on-failure would (service_enter_restart), so retries are off meanwhile.
  */
 import { escapeControls, lastLines, quote } from "../formats/text/quote.ts";
-import { atScriptEnd } from "../formats/text/shell-cleanup.ts";
+import { cleanupOnExit } from "../formats/text/shell-cleanup.ts";
 import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
-import { answerParts, partUtf8, scriptInParts } from "./host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "./host/framed-output.ts";
 
 /** What is run, for people too. */
 export const restartAloneCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
@@ -16,12 +16,12 @@ export const restartAloneSeconds = 150;
 
 /** Restarts flanneld, and says what it and the units that require it were before and after. */
 export const restartAloneScript = (units: readonly string[]): string =>
-  scriptInParts(`drop=/run/systemd/system/flanneld.service.d
+  withFramedOutput(`drop=/run/systemd/system/flanneld.service.d
 once() { mkdir -p $drop && printf '[Service]\\nRestart=no\\nTimeoutStartSec=60\\nTimeoutStopSec=15\\n' >$drop/zz-once.conf && systemctl daemon-reload; }
 as_before() { rm -f $drop/zz-once.conf; rmdir $drop 2>/dev/null; systemctl daemon-reload; }
 units() { systemctl show -p Id -p ActiveState -p MainPID -p ActiveEnterTimestampMonotonic flanneld.service ${units.map(quote).join(" ")}; }
 subnet() { sed -n 's/^FLANNEL_SUBNET=//p' /run/flannel/subnet.env 2>/dev/null; }
-${atScriptEnd("as_before")}
+${cleanupOnExit("as_before")}
 part before units
 part subnet:before subnet
 part once once
@@ -41,7 +41,7 @@ export interface RestartVerdict {
 
 /** Judges the answer of `restartAloneScript`. */
 export function judgeRestart(stdout: string, units: readonly string[]): RestartVerdict {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const text = (name: string) => partUtf8(parts.get(name));
   const [before, after] = [unitStates(text("before")), unitStates(text("after"))];
   const untold = units.filter((unit) => !before.has(unit) || !after.has(unit));

@@ -35,11 +35,11 @@ export function addressMatcher({ name, addresses }: HostIdentity): (address: str
 }
 
 /** As an address stands in front of a port or in a URL: IPv6 in brackets. */
-export const bracketed = (address: string): string => (address.includes(":") ? `[${address}]` : address);
+export const bracketIpv6 = (address: string): string => (address.includes(":") ? `[${address}]` : address);
 
 /** Host name → `address:port`. */
 export const withPort = (hosts: HostAddresses, port: number): Record<string, string> =>
-  Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, `${bracketed(address)}:${port}`]));
+  Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, `${bracketIpv6(address)}:${port}`]));
 
 /** An IP address, and not a name that needs DNS. */
 export function isIpLiteral(address: string): boolean {

@@ -66,7 +66,7 @@ export const median = (values: readonly number[]): number | undefined =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 
 /** The same function, which computes nothing anew for one of the last so many texts that it got. */
-export function withRecentResults<T extends object>(most: number, compute: (text: string) => T): (text: string) => T {
+export function memoizeRecent<T extends object>(most: number, compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>();
   return (text) => {
     const result = known.get(text) ?? compute(text);

@@ -18,7 +18,7 @@ import {
   parseDocument,
 } from "yaml";
 import { type HostIdentity, addressMatcher, isAddressOf } from "./addresses.ts";
-import { sortedKeysJson, withRecentResults } from "./collections.ts";
+import { sortedKeysJson, memoizeRecent } from "./collections.ts";
 import { hostAndPort } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, itemsOf } from "./shell-assignments.ts";
 import type { RefusalCode } from "./text/refusal-codes.ts";
@@ -278,7 +278,7 @@ function hasMergeKey(map: YAMLMap): boolean {
 }
 
 /** Every plan and check reads the same few files, before and after their edits; nobody changes what was parsed. */
-const knownMappingOf = withRecentResults(32, mappingOf);
+const knownMappingOf = memoizeRecent(32, mappingOf);
 
 function mappingOf(yaml: string): YAMLMap {
   // 3.11 takes the last of two equal keys: those that are not edited here are none of our business

@@ -4,7 +4,7 @@
  * What cannot be read without running a shell (expansions, conditionals, values over several lines) is refused.
  * A note that lacks its `#` is passed over, as the shell does after a warning.
  */
-import { withRecentResults } from "./collections.ts";
+import { memoizeRecent } from "./collections.ts";
 import { Refusal } from "./text/refusal.ts";
 
 /** A run of the value inside one kind of quotes. */
@@ -66,7 +66,7 @@ const CHANGES_COMMANDS =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
 /** The lines that the shell does not pass over. Planners read the same few files many times. */
-const commandLines = withRecentResults(64, (text): readonly ScannedLine[] => {
+const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
   const lines = scanLines(text);
   const notes = new Set(proseLines(lines).filter(isPassedOver));
   return lines.filter((line) => !notes.has(line));

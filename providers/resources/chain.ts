@@ -2,43 +2,43 @@
  * Connects the resources to the engine and to each other. A new resource is a folder with a `resource.ts`, and a line in
  * `resourceChain`.
  */
-import { collectEgress, collectSdn, lookAtBudgets, lookAtRoom } from "../actions/collect-cluster.ts";
+import { collectEgress, collectSdn, collectPdbs, collectCapacity } from "../actions/collect-cluster.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectDueCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
-import { lookForLeftovers } from "../checks/leftovers/collect.ts";
-import { lookAtUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
+import { collectLeftovers } from "../checks/leftovers/collect.ts";
+import { collectUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
 import { collectReturnProfiles } from "../checks/master-comparison/collect.ts";
 import type { FactCollectors } from "../engine/lifecycle/fact-access.ts";
 import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
 import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
-import { applyEdit, hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { applyEdit, remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { hasOperation } from "../engine/model/change-hosts.ts";
 import { changeToPlan } from "../engine/model/declared-hosts.ts";
 import { afterReturn } from "../engine/model/returns.ts";
 import type { ChangeBasis, RemovalPlan, SharedPlanners } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
-import { askAnsible, askWorkTree } from "./ansible-inventory/collect.ts";
+import { collectAnsibleCheck, collectGitStatus } from "./ansible-inventory/collect.ts";
 import { notesOnReturn, planInventoryReturn, withInventoryReturned } from "./ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
-import { lookAtHolderArchives } from "./certificate-authority/collect.ts";
+import { collectCaHolderArchives } from "./certificate-authority/collect.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { controllers } from "./controllers/resource.ts";
-import { planMembershipIn } from "./etcd-membership/plan.ts";
+import { planEtcdConfReturn } from "./etcd-membership/plan.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
-import { planFlannel, planFlannelIn } from "./flannel-network/plan.ts";
+import { planFlannel, planFlannelReturn } from "./flannel-network/plan.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
 import { planHostsRestore } from "./hosts-file/plan.ts";
 import { hostsFile } from "./hosts-file/resource.ts";
-import { planPoolsIn } from "./load-balancer-pool/plan-return.ts";
+import { planPoolsReturn } from "./load-balancer-pool/plan-return.ts";
 import { loadBalancerPool, poolsOutputOf } from "./load-balancer-pool/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
-import { planMasterConfigIn, planRestartsAfterReturn } from "./master-config/plan-return.ts";
+import { planMasterConfigReturn, planRestartsAfterReturn } from "./master-config/plan-return.ts";
 import { planMasterConfig } from "./master-config/plan.ts";
 import { masterConfig } from "./master-config/resource.ts";
-import { lookForReturn } from "./master-return/collect.ts";
+import { collectReturnFacts } from "./master-return/collect.ts";
 import { planReturn } from "./master-return/plan.ts";
 import { masterReturn } from "./master-return/resource.ts";
 import { endBlockedDrains } from "./node-drain/apply-nodes.ts";
@@ -72,27 +72,27 @@ export const resourceChain = [
 const resourceKinds: readonly ResourceKind[] = resourceChain;
 
 const editAction: StepAction<"edit"> = {
-  apply: (context, { host, edit }) => applyEdit(context, hostOfChange(context, host), edit),
+  apply: (context, { host, edit }) => applyEdit(context, remoteHostOf(context, host), edit),
   changes: "host",
 };
 
 const collectors: FactCollectors = {
-  leftovers: lookForLeftovers,
+  leftovers: collectLeftovers,
   hostsCleanup: collectDueCleanup,
   hostsRestore: collectRestorableFiles,
-  budgets: lookAtBudgets,
+  budgets: collectPdbs,
   storage: collectStorage,
   egress: collectEgress,
   returnEgress: async (_session, _world, change, collect) => (hasOperation(change, "return") ? collect("egress") : {}),
   sdn: collectSdn,
-  room: lookAtRoom,
+  room: collectCapacity,
   survey: surveyMembers,
-  ansible: askAnsible,
-  git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
-  undeclared: lookAtUndeclared,
-  forReturn: lookForReturn,
+  ansible: collectAnsibleCheck,
+  git: (session, world, change) => collectGitStatus(world, change, session.driver.probes),
+  undeclared: collectUndeclared,
+  forReturn: collectReturnFacts,
   profiles: collectReturnProfiles,
-  holderArchives: lookAtHolderArchives,
+  holderArchives: collectCaHolderArchives,
   // The cache collects the nodes' facts itself. These two only say which nodes it visits, and how fresh the facts are.
   nodes: () => Promise.resolve({}),
   allNodes: () => Promise.resolve({}),
@@ -106,18 +106,18 @@ const sharedPlanners: SharedPlanners = {
   inventoryNotes: notesOnReturn,
   returnParts: {
     hostsFile: planHostsRestore,
-    etcdConf: planMembershipIn,
-    masterConfig: planMasterConfigIn,
-    flannel: planFlannelIn,
-    pools: planPoolsIn,
+    etcdConf: planEtcdConfReturn,
+    masterConfig: planMasterConfigReturn,
+    flannel: planFlannelReturn,
+    pools: planPoolsReturn,
     restarts: planRestartsAfterReturn,
   },
   outputsAfterReturn: (world, change) => {
     const after = afterReturn(change);
     return {
-      ...certificateAuthority.facts(withInventoryReturned(world, change), after, {}, {}),
-      ...etcdMembership.facts(world, after),
-      ...serviceEndpoints.facts(world),
+      ...certificateAuthority.liveOutputs(withInventoryReturned(world, change), after, {}, {}),
+      ...etcdMembership.liveOutputs(world, after),
+      ...serviceEndpoints.liveOutputs(world),
       pools: mapValues(world.balancers, (_facts, name) => poolsOutputOf(world, name)),
     };
   },

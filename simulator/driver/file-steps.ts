@@ -2,7 +2,7 @@
 import { type BackupRecord, setOfBackup } from "../../providers/backup/apply-archive.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { hostOfChange } from "../../providers/engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { ClusterProof } from "../../providers/engine/pages/end-page.ts";
@@ -102,7 +102,7 @@ export const fileSteps: SimulatedSteps<
   }),
   report: (scope, { host, findings, notSwept, gone, destroyed, as }) => {
     const backupDirectory = scope.context.change.settings.backup.directory;
-    const machine = reachableAt(scope.cluster, hostOfChange(scope.context, host).address);
+    const machine = reachableAt(scope.cluster, remoteHostOf(scope.context, host).address);
     const seen = machine && credentialFactsOn(machine, credentialsOf(host, backupDirectory, as));
     return retirementRecord({
       name: host,

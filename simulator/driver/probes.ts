@@ -18,7 +18,7 @@ import type {
 } from "../../providers/engine/lifecycle/probes.ts";
 import { nodeNameOf, nodeNames } from "../../providers/engine/model/identity.ts";
 import { backupRunIn } from "../../providers/formats/backup-names.ts";
-import { mapValues, withRecentResults } from "../../providers/formats/collections.ts";
+import { mapValues, memoizeRecent } from "../../providers/formats/collections.ts";
 import { type Unknown, type Unreachable, isReachable } from "../../providers/formats/facts.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
@@ -222,7 +222,7 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
 });
 
 /** Shares the parsed inventory between runs. The key is the path, a line break, and the text. */
-const parsedInventory = withRecentResults(256, (key) => {
+const parsedInventory = memoizeRecent(256, (key) => {
   const [path = ""] = key.split("\n", 1);
   return new InventoryTexts([{ path, text: key.slice(path.length + 1) }]);
 });

@@ -1,6 +1,6 @@
 /** What a simulated step works with. */
 import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
-import { hostOfChange } from "../../providers/engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../providers/engine/model/identity.ts";
 import type { Step, Steps } from "../../providers/engine/model/step.ts";
 import type { FileReplacement } from "../../providers/formats/facts.ts";
@@ -25,7 +25,7 @@ export class StepScope {
 
   /** Whichever machine answers at the host's declared address. @throws RemoteError if none does */
   connect(host: string): Machine {
-    const machine = reachableAt(this.cluster, hostOfChange(this.context, host).address);
+    const machine = reachableAt(this.cluster, remoteHostOf(this.context, host).address);
     if (machine) return machine;
     throw new RemoteError({ host, what: "connecting", outcome: "not-done", seen: noAnswer(host) });
   }

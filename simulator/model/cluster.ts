@@ -1,8 +1,8 @@
 /** The state of a simulated site, and what follows from it: quorum, readiness, and which processes run. */
 import { createHash } from "node:crypto";
 import type { BackupCopy } from "../../providers/backup/retention.ts";
-import type { RoomPod, ServiceSelector } from "../../providers/cluster/api/capacity-facts.ts";
-import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
+import type { CapacityPod, ServiceSelector } from "../../providers/cluster/api/capacity-facts.ts";
+import type { Pdb } from "../../providers/cluster/api/disruption-budgets.ts";
 import type { EgressProject } from "../../providers/cluster/api/egress.ts";
 import type { ServerAddresses } from "../../providers/cluster/api/storage.ts";
 import type { PersistentVolume } from "../../providers/cluster/api/volumes.ts";
@@ -65,8 +65,8 @@ export class Cluster {
   /** The master that renewed the controllers' leases last. */
   leaseHolder = "";
   nodes: Node[] = [];
-  pods: RoomPod[] = [];
-  budgets: Budget[] = [];
+  pods: CapacityPod[] = [];
+  budgets: Pdb[] = [];
   volumes: PersistentVolume[] = [];
   /** The addresses of GlusterFS servers, by the `namespace/name` of their Endpoints. */
   glusterEndpoints: ServerAddresses["endpoints"] = new Map();

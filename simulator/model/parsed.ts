@@ -1,5 +1,5 @@
 /** The model's texts, read by the product's parsers. The same few texts are read thousands of times, so results are cached. */
-import { withRecentResults } from "../../providers/formats/collections.ts";
+import { memoizeRecent } from "../../providers/formats/collections.ts";
 import { type FileFacts, fileFromBytes } from "../../providers/formats/facts.ts";
 import { type FileEntry, HaproxyConfig, serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
@@ -7,22 +7,22 @@ import { haproxyPath } from "./texts.ts";
 
 const cacheSize = 512;
 
-const hashed = withRecentResults(cacheSize, (text) => fileFromBytes("", Buffer.from(text)));
+const hashed = memoizeRecent(cacheSize, (text) => fileFromBytes("", Buffer.from(text)));
 
 export const fileFacts = (path: string, text: string): FileFacts => ({ ...hashed(text), path });
 
-export const parseHaproxy = withRecentResults(cacheSize, (text) => new HaproxyConfig([fileFacts(haproxyPath, text)]));
+export const parseHaproxy = memoizeRecent(cacheSize, (text) => new HaproxyConfig([fileFacts(haproxyPath, text)]));
 
 export interface PoolEntry extends FileEntry {
   /** Its address without the port. */
   readonly host: string;
 }
 
-export const parseServers = withRecentResults(cacheSize, (text): readonly PoolEntry[] =>
+export const parseServers = memoizeRecent(cacheSize, (text): readonly PoolEntry[] =>
   serverEntries(parseHaproxy(text)).map((entry) => ({ ...entry, host: entry.address.replace(/:\d+$/, "") })),
 );
 
 /** The hosts of each inventory group. */
-export const parseGroups = withRecentResults(cacheSize, (text) =>
+export const parseGroups = memoizeRecent(cacheSize, (text) =>
   inventoryGroups(readInventories([{ path: "hosts", text }])),
 );

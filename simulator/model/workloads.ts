@@ -1,7 +1,7 @@
 /** Pods, PodDisruptionBudgets and a small scheduler. */
 import { staysOnNode } from "../../providers/actions/drain/dry-run.ts";
-import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
-import { type Budget, type Labels, selectsPod } from "../../providers/cluster/api/disruption-budgets.ts";
+import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
+import { type Pdb, type Labels, selectsPod } from "../../providers/cluster/api/disruption-budgets.ts";
 import type { HostEgress } from "../../providers/cluster/api/egress.ts";
 import type { NodeMarks } from "../../providers/cluster/api/node-labels.ts";
 import { type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
@@ -24,8 +24,8 @@ export interface Node {
 
 interface Workloads {
   readonly nodes: readonly Node[];
-  readonly budgets: readonly Budget[];
-  pods: RoomPod[];
+  readonly budgets: readonly Pdb[];
+  pods: CapacityPod[];
   isReady(node: Node): boolean;
 }
 
@@ -35,7 +35,7 @@ const labelsFrom = (pairs: readonly string[]): Labels =>
 export const nodeLabels = ({ marks }: Node): Labels => labelsFrom(marks.labels);
 
 /** A ready pod of an application that runs on compute nodes. */
-export const appPod = (app: string, node: string, more: Partial<RoomPod> = {}): RoomPod => ({
+export const appPod = (app: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod => ({
   namespace: "demo",
   name: `${app}-${shortName(node)}`,
   owner: "ReplicationController",
@@ -60,7 +60,7 @@ export const appPod = (app: string, node: string, more: Partial<RoomPod> = {}): 
   ...more,
 });
 
-export const routerReplica = (node: string): RoomPod =>
+export const routerReplica = (node: string): CapacityPod =>
   appPod("router-1", node, {
     namespace: "default",
     labels: labelsFrom(["router=router"]),
@@ -69,7 +69,7 @@ export const routerReplica = (node: string): RoomPod =>
     selector: labelsFrom(["role=infra"]),
   });
 
-export const consolePod = (node: string, label: string): RoomPod =>
+export const consolePod = (node: string, label: string): CapacityPod =>
   appPod("webconsole", node, {
     namespace: "openshift-web-console",
     owner: "ReplicaSet",
@@ -78,7 +78,7 @@ export const consolePod = (node: string, label: string): RoomPod =>
   });
 
 /** A PDB for two pods of an application. @param allowed disruptions */
-export const appBudget = (app: string, allowed: number): Budget => ({
+export const appBudget = (app: string, allowed: number): Pdb => ({
   namespace: "demo",
   name: app,
   allowed,
@@ -100,7 +100,8 @@ export const nfsVolume = (name: string, server: string): PersistentVolume => ({
   glusterEndpoints: [],
 });
 
-export const podsOn = (cluster: Workloads, node: string): RoomPod[] => cluster.pods.filter((pod) => pod.node === node);
+export const podsOn = (cluster: Workloads, node: string): CapacityPod[] =>
+  cluster.pods.filter((pod) => pod.node === node);
 
 /** Puts each pending pod on the first Node that matches its selector and has its host ports free. */
 export function schedulePods(cluster: Workloads): void {
@@ -117,11 +118,11 @@ export function schedulePods(cluster: Workloads): void {
 }
 
 /** A pod of a DaemonSet is not evicted, and a pinned one comes back at once. */
-export const canMove = (pod: RoomPod): boolean => !staysOnNode(pod) && !pod.pinned;
+export const canMove = (pod: CapacityPod): boolean => !staysOnNode(pod) && !pod.pinned;
 
 /** Evicts what the PDBs allow. @returns the pods that are left */
-export function evictPods(cluster: Workloads, node: string): RoomPod[] {
-  const isProtected = (pod: RoomPod): boolean =>
+export function evictPods(cluster: Workloads, node: string): CapacityPod[] {
+  const isProtected = (pod: CapacityPod): boolean =>
     cluster.budgets.some((budget) => budget.allowed === 0 && selectsPod(budget, pod, pod.labels));
   cluster.pods = cluster.pods.map((pod) =>
     pod.node === node && canMove(pod) && !isProtected(pod) ? { ...pod, node: "", ready: false } : pod,

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { isLeaving } from "../../providers/engine/model/change-hosts.ts";
 import { notesOnReturn } from "../../providers/resources/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../providers/resources/ansible-inventory/plan.ts";
-import { judgeInTexts as judge } from "../support/preflight.ts";
+import { preflightTexts as judge } from "../support/preflight.ts";
 import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../support/world.ts";
 
 const { world, change } = removalPlanOf(4, [3]);

@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/edit.ts";
-import { type JudgementInTexts, judgeInTexts as judge } from "../support/preflight.ts";
+import { type JudgementInTexts, preflightTexts as judge } from "../support/preflight.ts";
 import { masterAddress, mastersOf, removalPlanOf, swap, withBalancer, withMasterConfig } from "../support/world.ts";
 
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];

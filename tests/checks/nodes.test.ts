@@ -5,7 +5,7 @@ import { refuseManyNodes } from "../../providers/checks/shared-runs.ts";
 import { withNodesLeaving } from "../../providers/engine/model/change-edits.ts";
 import { asNodes } from "../../providers/formats/roles.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
-import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
+import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { workerAddresses, worldWithWorkers } from "../support/nodes-world.ts";
 import { changeWithout, mastersOf } from "../support/world.ts";
 
@@ -17,7 +17,7 @@ it("more than a hundred nodes in one change are refused", () => {
 it("Preflight waits while the pods' requests cannot be queried", () => {
   const change = withNodesLeaving(changeWithout(4, []), asNodes({ "node-1": workerAddresses["node-1"] ?? "" }));
   const world = { ...worldWithWorkers(), room: { unknown: "no answer" } };
-  const { refusals, passing } = judgeChange(world, change, mastersOf(4));
+  const { refusals, passing } = runPreflightChecks(world, change, mastersOf(4));
   assert.deepEqual(refusals, []);
   assert.match(refusalTexts(passing).join("\n"), /could not be asked/);
 });

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { checkControllersLease, checkGoneHosts } from "../../providers/checks/notes.ts";
 import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
-import { judgeInTexts as judge } from "../support/preflight.ts";
+import { preflightTexts as judge } from "../support/preflight.ts";
 import {
   archivedAuthorityOf,
   authorityFactsAt,

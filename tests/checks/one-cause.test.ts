@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { allWithRole } from "../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { judgeInTexts as judge } from "../support/preflight.ts";
+import { preflightTexts as judge } from "../support/preflight.ts";
 import {
   master,
   masterAddress,

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { after, it } from "node:test";
 import { effectiveAssignment, unmarkedNotes } from "../../providers/formats/shell-assignments.ts";
 import { PlayedHost } from "../support/fake-host.ts";
-import { judgeInTexts } from "../support/preflight.ts";
+import { preflightTexts } from "../support/preflight.ts";
 import { master, mastersOf, removalPlanOf, withFile } from "../support/world.ts";
 
 const host = new PlayedHost();
@@ -64,7 +64,7 @@ it("the preview names hosts, file and line, and never the text", () => {
     (now, n) => withFile(now, master(n), "etcdConf", (text) => `${text}\nLABCANARY see ETCD_INITIAL_CLUSTER\n`),
     world,
   );
-  const { refusals, notes } = judgeInTexts(noted, change, mastersOf(4));
+  const { refusals, notes } = preflightTexts(noted, change, mastersOf(4));
   assert.deepEqual(refusals, []);
   assert.match(notes.join("\n"), /^master-0\S+, master-1\S+: \/etc\/etcd\/etcd\.conf line \d+ is neither .* goes on;/m);
   assert.doesNotMatch(notes.join("\n"), /LABCANARY/);

@@ -11,13 +11,13 @@ import {
 } from "../../providers/cluster/leftovers/host-files.ts";
 import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
 import { withLeaving } from "../../providers/engine/model/change-edits.ts";
-import { withSeenNames } from "../../providers/engine/model/host-names.ts";
+import { withObservedNames } from "../../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../../providers/engine/model/search-patterns.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { asMembers } from "../../providers/formats/roles.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
 import { PlayedHost } from "../support/fake-host.ts";
-import { judgeInTexts as judge } from "../support/preflight.ts";
+import { preflightTexts as judge } from "../support/preflight.ts";
 import {
   master,
   masterAddress,
@@ -56,7 +56,7 @@ async function judged(
   acknowledge: readonly string[] = [],
   { world, change } = removalPlanOf(4, [0], acknowledge),
 ) {
-  const known = withSeenNames(world, change);
+  const known = withObservedNames(world, change);
   const root = `root-${(roots += 1)}`;
   for (const [path, text] of Object.entries(files)) host.file(`${root}${path}`, text);
   const looked = leavingPatterns(world, known);

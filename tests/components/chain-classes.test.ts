@@ -32,6 +32,6 @@ describe("outputs", () => {
   for (const { type, list, outputs = [], ...kind } of resourceChain as readonly ResourceKind[])
     it(type, () =>
       // of the chain's first the list of masters is read too
-      assert.deepEqual(classes.get(type), "judge" in kind ? [...outputs, list] : outputs),
+      assert.deepEqual(classes.get(type), "checkChange" in kind ? [...outputs, list] : outputs),
     );
 });

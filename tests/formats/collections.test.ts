@@ -6,7 +6,7 @@ import {
   groupBy,
   mapValues,
   sumOf,
-  withRecentResults,
+  memoizeRecent,
 } from "../../providers/formats/collections.ts";
 import { deferred } from "../../providers/remote/ssh/deferred.ts";
 
@@ -49,9 +49,9 @@ test("sumOf adds the amounts", () =>
     4,
   ));
 
-test("withRecentResults computes anew only what was not among the last texts", () => {
+test("memoizeRecent computes anew only what was not among the last texts", () => {
   const computed: string[] = [];
-  const known = withRecentResults(2, (text) => ({ at: computed.push(text) }));
+  const known = memoizeRecent(2, (text) => ({ at: computed.push(text) }));
   const first = known("a");
   for (const text of ["b", "a", "c"]) known(text);
   assert.equal(known("a"), first);
@@ -59,9 +59,9 @@ test("withRecentResults computes anew only what was not among the last texts", (
   assert.deepEqual(computed, ["a", "b", "c", "b"]);
 });
 
-test("withRecentResults keeps no failure", () => {
+test("memoizeRecent keeps no failure", () => {
   const texts = ["{", "{}"];
-  const known = withRecentResults(2, () => JSON.parse(texts.shift() ?? "") as object);
+  const known = memoizeRecent(2, () => JSON.parse(texts.shift() ?? "") as object);
   assert.throws(() => known("a"), SyntaxError);
   assert.deepEqual(known("a"), {});
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { answerFor, retirementOf } from "../../commands/documents/diagnosis.ts";
 import { isStorageServer } from "../../providers/checks/dependents/data.ts";
-import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
+import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { HostEgress } from "../../providers/cluster/api/egress.ts";
 import { type HostPath, type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
 import { Session } from "../../providers/engine/lifecycle/session.ts";
@@ -13,7 +13,7 @@ import { isReachable } from "../../providers/formats/facts.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
 import { retirementChain } from "../../providers/resources/chain.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
-import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
+import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
 import { Interrupter, failAt, killAt } from "../../simulator/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
@@ -158,7 +158,7 @@ describe("a retirement that has begun", () => {
 
 describe("a hostPath mount", () => {
   const mounting =
-    (path: Partial<HostPath>, more: Partial<RoomPod> = {}) =>
+    (path: Partial<HostPath>, more: Partial<CapacityPod> = {}) =>
     (cluster: Cluster) => {
       const writablePaths = [{ path: "/srv/data", type: "", ...path }];
       cluster.pods.push(appPod("db", node1, { volumes: { ...noVolumes, writablePaths }, ...more }));
@@ -205,12 +205,12 @@ describe("a local volume", () => {
     onHost: { kind: "local", path: "/mnt/a", type: "" },
     affinity: [[{ key, operator: "In", values }]],
   });
-  const userOn = (node: string): RoomPod =>
+  const userOn = (node: string): CapacityPod =>
     appPod("db", node, { volumes: { ...noVolumes, claims: [{ name: "demo/data", isWritable: true }] } });
 
   it("that fits several hosts is on the one where its pod runs; without a pod, the plan says that it cannot tell", async () => {
     const withUsers =
-      (...users: RoomPod[]) =>
+      (...users: CapacityPod[]) =>
       (cluster: Cluster) => {
         cluster.volumes.push(onAny("role", "node"));
         cluster.pods.push(...users);
@@ -353,7 +353,7 @@ describe("the egress IPs of a master that returns", () => {
 });
 
 describe("the last router", () => {
-  const onlyOn = (node: string, more: Partial<RoomPod>) => (cluster: Cluster) => {
+  const onlyOn = (node: string, more: Partial<CapacityPod>) => (cluster: Cluster) => {
     cluster.node(node).marks = { labels: [...cluster.node(node).marks.labels, "shard=edge"], taints: [] };
     cluster.pods.push({
       ...routerReplica(node),
@@ -387,7 +387,7 @@ describe("the last router", () => {
 });
 
 describe("an application", () => {
-  const member = (name: string, node: string, more: Partial<RoomPod> = {}): RoomPod =>
+  const member = (name: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod =>
     appPod(name, node, {
       labels: new Map([
         ["app", "db"],
@@ -416,7 +416,7 @@ describe("an application", () => {
   });
 
   const withService =
-    (...pods: RoomPod[]) =>
+    (...pods: CapacityPod[]) =>
     (cluster: Cluster) => {
       cluster.pods.push(...pods);
       cluster.services = [{ namespace: "demo", selector: new Map([["app", "db"]]) }];
@@ -457,7 +457,7 @@ describe("doctor", () => {
       settings,
       simulatedDriver(stack.cluster, new Interrupter(undefined, () => undefined)),
     );
-    return session.look(retirementOf(name, settings), undefined, preflight.asks);
+    return session.look(retirementOf(name, settings), undefined, preflight.extraFacts);
   }
 
   it("reports what depends on each master", async () => {
@@ -481,7 +481,7 @@ describe("doctor", () => {
       ["storage", "volumes-unanswered"],
       ["egress", "egress-unanswered"],
     ] as const) {
-      const { passing } = judgeChange(without(part), change, undefined);
+      const { passing } = runPreflightChecks(without(part), change, undefined);
       assert.deepEqual(
         passing.map((refusal) => refusal.code),
         [code],

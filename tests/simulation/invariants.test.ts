@@ -106,7 +106,7 @@ it("5: every refresh takes the backups for lost", async (t) => {
 
 it("6: two refusals send the administrator back and forth", async (t) => {
   const name = masterName(0);
-  t.mock.method(preflight, "judge", (...[, { settings }]: Parameters<typeof preflight.judge>) => {
+  t.mock.method(preflight, "checkChange", (...[, { settings }]: Parameters<typeof preflight.checkChange>) => {
     const advice = name in settings.masters ? "take its line out" : "put its line back";
     return { refusals: [new Refusal("master-again", `${name}: ${advice}`)], passing: [], notes: [] };
   });

@@ -1,8 +1,8 @@
 /** Nodes that are retired by their lines. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
-import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
+import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
+import type { Pdb } from "../../providers/cluster/api/disruption-budgets.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
@@ -37,7 +37,7 @@ import {
 const [infra0, infra1] = [site.infra(0).name, site.infra(1).name];
 const [node0, node1, node2, node3] = [nodeName(0), nodeName(1), nodeName(2), nodeName(3)];
 
-function withApplications(stack: Stack, pods: readonly RoomPod[], budgets: Budget[]): Stack {
+function withApplications(stack: Stack, pods: readonly CapacityPod[], budgets: Pdb[]): Stack {
   const { cluster } = stack;
   cluster.pods = [...cluster.pods.filter(({ namespace }) => namespace !== "demo"), ...pods];
   cluster.budgets = budgets;
@@ -375,7 +375,7 @@ describe("the drains of several nodes", () => {
 
   it("run together up to drain.atOnce, but never with a PDB or an application in common", async () => {
     const shared = { labels: new Map([["app", "web"]]) };
-    const ways: [RoomPod[], Budget[]][] = [
+    const ways: [CapacityPod[], Pdb[]][] = [
       [[appPod("a", node1, shared), appPod("b", node2, shared)], [appBudget("web", 2)]],
       [[appPod("a", node1), appPod("a", node2)], []],
     ];

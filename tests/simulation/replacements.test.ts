@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { refusalOfUnshownEdit, shownFiles } from "../../providers/engine/lifecycle/outcome.ts";
+import { refusalOfUnshownEdit, plannedFileHashes } from "../../providers/engine/lifecycle/outcome.ts";
 import { isStillDue } from "../../providers/engine/model/read-back.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
@@ -221,7 +221,7 @@ describe("a master was scaled up, without the load balancers", () => {
     const edits = steps.filter((step) => step.do === "balance").filter(({ host }) => host === lb0);
     const [first, second] = edits.flatMap((step) => step.edits);
     assert.equal(second?.before.sha256, sha256Hex(first?.after ?? ""));
-    for (const step of edits) assert.equal(refusalOfUnshownEdit(step, { files: shownFiles(edits) }), undefined);
+    for (const step of edits) assert.equal(refusalOfUnshownEdit(step, { files: plannedFileHashes(edits) }), undefined);
     assert.deepEqual(
       edits.map((step) => isStillDue(step, edits.slice(1))),
       [false, true],

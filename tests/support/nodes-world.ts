@@ -1,6 +1,6 @@
 /** An imaginary cluster with nodes: two with routers in the pools, and others with applications. */
-import type { RoomNode, RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
-import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
+import type { CapacityNode, CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
+import type { Pdb } from "../../providers/cluster/api/disruption-budgets.ts";
 import { noVolumes } from "../../providers/cluster/api/volumes.ts";
 import { masterFacts, nodeFacts } from "../../providers/cluster/master/facts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
@@ -26,7 +26,7 @@ export const workerAddresses: HostAddresses = Object.fromEntries(
 
 const roleOf = (name: string): Map<string, string> => new Map([["role", name.replace(/-\d+$/, "")]]);
 
-export const roomNode = (name: string, more: Partial<RoomNode> = {}): RoomNode => ({
+export const roomNode = (name: string, more: Partial<CapacityNode> = {}): CapacityNode => ({
   name,
   labels: new Map([...roleOf(name), ["host", name]]),
   taints: [],
@@ -36,7 +36,7 @@ export const roomNode = (name: string, more: Partial<RoomNode> = {}): RoomNode =
 });
 
 /** A ready pod of an application, which may run on every host of its node's role. */
-export const roomPod = (application: string, node: string, more: Partial<RoomPod> = {}): RoomPod => ({
+export const roomPod = (application: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod => ({
   namespace: "demo",
   name: `${application}-${node}`,
   owner: "ReplicationController",
@@ -61,7 +61,7 @@ export const roomPod = (application: string, node: string, more: Partial<RoomPod
   ...more,
 });
 
-export const routerPod = (node: string, more: Partial<RoomPod> = {}): RoomPod =>
+export const routerPod = (node: string, more: Partial<CapacityPod> = {}): CapacityPod =>
   roomPod("router-1", node, {
     namespace: "default",
     labels: new Map([["router", "router"]]),
@@ -71,7 +71,7 @@ export const routerPod = (node: string, more: Partial<RoomPod> = {}): RoomPod =>
     ...more,
   });
 
-export const budgetOf = (application: string, allowed: number): Budget => ({
+export const budgetOf = (application: string, allowed: number): Pdb => ({
   namespace: "demo",
   name: application,
   allowed,
@@ -84,10 +84,10 @@ export const budgetOf = (application: string, allowed: number): Budget => ({
 });
 
 /** The world with these pods and budgets, wherever it tells of them. */
-export function withWorkloads(world: World, pods: readonly RoomPod[], budgets: readonly Budget[] = []): World {
+export function withWorkloads(world: World, pods: readonly CapacityPod[], budgets: readonly Pdb[] = []): World {
   const names = Object.keys(workerAddresses);
   const on = mapValues(workerAddresses, (_address, name) => pods.filter(({ node }) => node === name));
-  const labelled = (some: readonly RoomPod[]) =>
+  const labelled = (some: readonly CapacityPod[]) =>
     new Map(some.map(({ namespace, name, labels, ending }) => [`${namespace}/${name}`, { labels, ending }]));
   return {
     ...withCluster(world, {

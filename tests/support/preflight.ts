@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { Judgement } from "../../providers/engine/model/check-result.ts";
+import type { PreflightResult } from "../../providers/engine/model/check-result.ts";
 import { Refusal, missingRisks, refusalTexts } from "../../providers/formats/text/refusal.ts";
-import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
+import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 
 type InTexts<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
-export type JudgementInTexts<Told = Judgement> = { readonly [Key in keyof Told]: InTexts<Told[Key]> };
+export type JudgementInTexts<Told = PreflightResult> = { readonly [Key in keyof Told]: InTexts<Told[Key]> };
 
 /** Two refusals must count as the same exactly if their texts are equal. */
 const isSameAs = Reflect.get(Refusal.prototype, "isSameAs");
@@ -42,7 +42,7 @@ export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[]
 }
 
 /** Of a whole judgement, or of what a single check says. */
-export function inTexts<Told extends Partial<Judgement>>(reported: Told): JudgementInTexts<Told> {
+export function inTexts<Told extends Partial<PreflightResult>>(reported: Told): JudgementInTexts<Told> {
   const { refusals, passing } = reported;
   provedRefusals([...(refusals ?? []), ...(passing ?? [])]);
   return {
@@ -53,10 +53,10 @@ export function inTexts<Told extends Partial<Judgement>>(reported: Told): Judgem
 }
 
 /** Preflight drops duplicates from its result, so their comparisons are checked while it runs. */
-export function judgeInTexts(...args: Parameters<typeof judgeChange>): JudgementInTexts {
+export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): JudgementInTexts {
   Refusal.prototype.isSameAs = checkedIsSameAs;
   try {
-    return inTexts(judgeChange(...args));
+    return inTexts(runPreflightChecks(...args));
   } finally {
     // Other test files share this process.
     Refusal.prototype.isSameAs = isSameAs;

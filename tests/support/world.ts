@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { budgetFacts } from "../../providers/cluster/api/disruption-budgets.ts";
 import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/facts.ts";
-import type { ArchivedAuthority } from "../../providers/cluster/archive/archived-ca.ts";
+import type { ArchivedCa } from "../../providers/cluster/archive/archived-ca.ts";
 import { type BalancerFacts, balancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import {
   type InventoryFacts,
@@ -302,7 +302,7 @@ export function authorityFactsAt(path: string, serial: string, over: Partial<Aut
 export const archivedAuthorityOf = (
   places: readonly AuthorityFacts[],
   takenAt = "2026-11-20T10:00:00.000Z",
-): ArchivedAuthority => ({
+): ArchivedCa => ({
   archive: `/srv/backups/${takenAt.slice(0, 10)}.tar.gz`,
   sha256: sha256OfText(takenAt),
   bytes: 1000,

@@ -1,11 +1,11 @@
 /** Where a pod's anti-affinity forbids it to run. Indexed, since one namespace may have tens of thousands of pods. */
-import type { RoomNode, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { meetsRequirement } from "../../cluster/api/disruption-budgets.ts";
 import { sumOf } from "../../formats/collections.ts";
 
 interface PlacedPod {
-  readonly pod: RoomPod;
-  readonly node: RoomNode;
+  readonly pod: CapacityPod;
+  readonly node: CapacityNode;
 }
 
 /** What is known of one anti-affinity term. */
@@ -23,12 +23,12 @@ export class PlacedPods {
   readonly #terms = new Map<string, TermState>();
 
   /** @param moving the pods whose terms will be queried */
-  constructor(moving: readonly RoomPod[]) {
+  constructor(moving: readonly CapacityPod[]) {
     const rules = moving.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
     this.#indexed = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
   }
 
-  add(pod: RoomPod, node: RoomNode): void {
+  add(pod: CapacityPod, node: CapacityNode): void {
     const placed = { pod, node };
     this.#list(pod.namespace).push(placed);
     for (const [key, value] of pod.labels)
@@ -36,7 +36,7 @@ export class PlacedPods {
   }
 
   /** The values of the term's topology label on the Nodes that run a matching pod. */
-  takenDomains(namespace: string, term: RoomPod["apart"][number]): ReadonlySet<string> {
+  takenDomains(namespace: string, term: CapacityPod["apart"][number]): ReadonlySet<string> {
     const name = JSON.stringify([namespace, term]);
     const state = this.#terms.get(name) ?? { candidates: this.#candidates(namespace, term), taken: new Set<string>() };
     this.#terms.set(name, state);
@@ -52,7 +52,7 @@ export class PlacedPods {
   }
 
   /** The pods of the term's most selective rule, or else the whole namespace. */
-  #candidates(namespace: string, { from }: RoomPod["apart"][number]): TermState["candidates"] {
+  #candidates(namespace: string, { from }: CapacityPod["apart"][number]): TermState["candidates"] {
     const size = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
     const [lists = [this.#list(namespace)]] = from
       .filter(({ operator }) => operator === "In")

@@ -1,13 +1,13 @@
 /** Which pods are one application, and what a drain has to wait for so that no application loses two hosts at once. */
-import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
-import { type Budget, selectsPod } from "../../cluster/api/disruption-budgets.ts";
+import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
+import { type Pdb, selectsPod } from "../../cluster/api/disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
-import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
+import { type Change, type World, cannotBeDrained } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
-import { rehearseRoom } from "./capacity.ts";
+import { simulateRescheduling } from "./capacity.ts";
 import { isEvictable, mustMove, namespacedName, rehearseDrain, staysOnNode } from "./dry-run.ts";
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
@@ -29,8 +29,8 @@ type ApplicationOf = (pod: ControlledPod) => string;
 
 /** Preflight and the drain's plan need the same result several times, and it takes an index of all pods. */
 const lastApplications = new WeakMap<
-  RoomFacts,
-  { readonly pdbs: readonly Budget[] | undefined; readonly applicationOf: ApplicationOf }
+  CapacityFacts,
+  { readonly pdbs: readonly Pdb[] | undefined; readonly applicationOf: ApplicationOf }
 >();
 
 /**
@@ -47,7 +47,7 @@ export function findApplications({ room, budgets }: World): ApplicationOf {
   return applicationOf;
 }
 
-function groupApplications(facts: RoomFacts, pdbs: readonly Budget[]): ApplicationOf {
+function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): ApplicationOf {
   const replicas = facts.pods.filter(isReplica);
   const services = facts.services
     .filter(({ selector }) => selector.size > 0)
@@ -74,7 +74,7 @@ function groupApplications(facts: RoomFacts, pdbs: readonly Budget[]): Applicati
 }
 
 /** Indexed by label, since one namespace may have thousands of Services and of pods. */
-function podSelector(pods: readonly RoomPod[]): (by: Pick<Budget, "namespace" | "selector">) => RoomPod[] {
+function podSelector(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
   const entries = pods.flatMap((pod) =>
     [[], ...pod.labels].map((label) => ({ pod, key: [pod.namespace, ...label].join("\0") })),
   );
@@ -108,7 +108,7 @@ export function planAwaitedPods(hosts: readonly string[], world: World, change: 
   const facts = ifKnown(world.room);
   if (facts === undefined) return new Map();
   const applicationOf = findApplications(world);
-  const unplaced = new Set(rehearseRoom(facts, change).unplaced.map(({ pod }) => pod));
+  const unplaced = new Set(simulateRescheduling(facts, change).unplaced.map(({ pod }) => pod));
   const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplaced.has(pod));
   const starting = new Set(findStartingPods(pods, world, change));
   const expected = groupBy(
@@ -138,7 +138,7 @@ export function planAwaitedPods(hosts: readonly string[], world: World, change: 
  * Pods that may be replacing those which an interrupted run has evicted. A pod that is still not ready after
  * `drain.timeout` is no longer waited for: it would block the retirement for ever.
  */
-function findStartingPods(pods: readonly RoomPod[], { cluster, hosts }: World, change: Change): RoomPod[] {
+function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: World, change: Change): CapacityPod[] {
   const nodes = ifReachable(cluster)?.nodes ?? [];
   if (!nodes.some(({ name, unschedulable }) => unschedulable && leavesAs(name, change, "node"))) return [];
   const now = Math.max(...Object.values(hosts).map((facts) => (isReachable(facts) ? facts.identity.time : 0)));
@@ -147,9 +147,9 @@ function findStartingPods(pods: readonly RoomPod[], { cluster, hosts }: World, c
 
 /** For each application that is degraded already, a pod that is not ready and a ready one that the change evicts. */
 export function findDegradedApplications(
-  moving: readonly RoomPod[],
+  moving: readonly CapacityPod[],
   world: World,
-): { down: RoomPod; evicted: RoomPod }[] {
+): { down: CapacityPod; evicted: CapacityPod }[] {
   const applicationOf = findApplications(world);
   const evicted = groupBy(
     moving.filter((pod) => pod.ready && isReplica(pod)),
@@ -177,7 +177,7 @@ export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
   const cluster = ifReachable(world.cluster);
   const applicationOf = findApplications(world);
   const all = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
-    if (!isLeavingNode(name, change) || isBeyondDraining(name, world, change)) return [];
+    if (!isLeavingNode(name, change) || cannotBeDrained(name, world, change)) return [];
     const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
     if (unschedulable && podsToMove(name, world).length === 0) return [];
     const rehearsal = budgets && rehearseDrain(name, pods, budgets);

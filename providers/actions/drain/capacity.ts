@@ -1,5 +1,5 @@
 /** Is there room for what a change moves, and which routers and registries have to be fewer? */
-import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { Change } from "../../engine/model/world.ts";
@@ -21,21 +21,21 @@ export interface Scaling {
   readonly why: string;
 }
 
-export interface RoomRehearsal extends Placement {
+export interface ReschedulingResult extends Placement {
   readonly scalings: readonly Scaling[];
   /** The pods without a host that no scaling takes away. */
   readonly pending: readonly UnplacedPod[];
 }
 
 /** As `oc adm router` makes one, which openshift-ansible calls. */
-export const isRouterPod = ({ namespace, labels, images }: RoomPod): boolean =>
+export const isRouterPod = ({ namespace, labels, images }: CapacityPod): boolean =>
   (namespace === "default" && labels.has("router")) || images.some((image) => /haproxy-router\b/.test(image));
 
-export const isRouterOrRegistryPod = (pod: RoomPod): boolean =>
+export const isRouterOrRegistryPod = (pod: CapacityPod): boolean =>
   isRouterPod(pod) || (pod.namespace === "default" && pod.labels.has("docker-registry"));
 
 /** Undefined for a pod whose controller is of another kind, such as a DaemonSet. */
-function scalableWorkloadOf({ namespace, owner, controller, config, labels }: RoomPod): Workload | undefined {
+function scalableWorkloadOf({ namespace, owner, controller, config, labels }: CapacityPod): Workload | undefined {
   if (owner === "ReplicationController")
     return config === ""
       ? { namespace, kind: "replicationcontroller", name: controller }
@@ -46,20 +46,21 @@ function scalableWorkloadOf({ namespace, owner, controller, config, labels }: Ro
 }
 
 /** Undefined for any pod but those of a router or the registry that can be scaled. */
-export const infrastructureOf = (pod: RoomPod): Workload | undefined =>
+export const infrastructureOf = (pod: CapacityPod): Workload | undefined =>
   isRouterOrRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
 
 /** The name of the object that an administrator edits: a DeploymentConfig, a Deployment, a controller, or the pod. */
-export const workloadNameOf = (pod: RoomPod): string => scalableWorkloadOf(pod)?.name ?? (pod.controller || pod.name);
+export const workloadNameOf = (pod: CapacityPod): string =>
+  scalableWorkloadOf(pod)?.name ?? (pod.controller || pod.name);
 
 /** Empty for a pod of none. */
 export const workloadKey = (workload: Workload | undefined): string =>
   workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
 
 /** Preflight and the drain's plan need the same result, and on a large cluster it takes seconds. */
-const lastRehearsal = new WeakMap<RoomFacts, { readonly who: string; readonly result: RoomRehearsal }>();
+const lastRehearsal = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
 
-export function rehearseRoom(facts: RoomFacts, change: Change): RoomRehearsal {
+export function simulateRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
   const plain = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
   const all = nodesBeingRemoved(change);
   const who = JSON.stringify([plain, [...all]]);
@@ -74,13 +75,17 @@ export function rehearseRoom(facts: RoomFacts, change: Change): RoomRehearsal {
  * Only what may run on a leaving node is scaled: a master's pods are not, since the master may come back.
  * @param plain the leaving Nodes that are not masters
  */
-function placeAndScale(facts: RoomFacts, plain: ReadonlySet<string>, leaving: ReadonlySet<string>): RoomRehearsal {
+function placeAndScale(
+  facts: CapacityFacts,
+  plain: ReadonlySet<string>,
+  leaving: ReadonlySet<string>,
+): ReschedulingResult {
   const going = facts.nodes.filter(({ name }) => plain.has(name));
   const scalable = new Set(
     facts.pods.filter((pod) => !pod.ending && infrastructureOf(pod) && going.some((node) => suitsLabels(pod, node))),
   );
   const placement = placePods(facts, leaving, (pod) => scalable.has(pod));
-  const keyOf = (pod: RoomPod): string => workloadKey(infrastructureOf(pod));
+  const keyOf = (pod: CapacityPod): string => workloadKey(infrastructureOf(pod));
   const without = placement.unplaced.filter(({ pod }) => scalable.has(pod));
   const scalings = [...groupBy(without, ({ pod }) => keyOf(pod))].flatMap(([key, some]): Scaling[] => {
     const [{ pod, why }] = some;

@@ -1,8 +1,8 @@
 /** What a drain would meet: which pods move, which budgets select them, and what blocks. */
-import { type Budget, type BudgetFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
+import { type Pdb, type PdbFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
 import type { Unknown } from "../../formats/facts.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 /** Static pods and those of daemon sets stay where they are. */
 export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
@@ -27,7 +27,7 @@ export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPo
 export function finishedPodsInTheWay(
   node: string,
   pods: readonly PodFacts[],
-  facts: BudgetFacts | Unknown | undefined,
+  facts: PdbFacts | Unknown | undefined,
 ): readonly PodFacts[] {
   const finished = pods.filter(isFinished);
   if (facts === undefined || "unknown" in facts) return finished;
@@ -35,14 +35,14 @@ export function finishedPodsInTheWay(
 }
 
 /** A Job that is not over counts the pods that have succeeded: without them it does their part again. */
-export const isCountedByJob = (pod: PodFacts, { jobs }: BudgetFacts): boolean =>
+export const isCountedByJob = (pod: PodFacts, { jobs }: PdbFacts): boolean =>
   isFinished(pod) &&
   pod.phase === "Succeeded" &&
   pod.owner === "Job" &&
   jobs?.has(`${pod.namespace}/${pod.controller}`) === true;
 
 /** The budgets that select the pod; undefined if its labels are unknown. */
-function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: BudgetFacts): readonly Budget[] | undefined {
+function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: PdbFacts): readonly Pdb[] | undefined {
   const near = budgets.filter(({ namespace }) => namespace === pod.namespace);
   const labelled = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
   return near.length === 0 ? [] : labelled && near.filter((budget) => selectsPod(budget, pod, labelled.labels));
@@ -52,13 +52,13 @@ function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: BudgetFac
 export interface MovingPod {
   readonly pod: PodFacts;
   /** The budgets that select it; undefined if its labels are unknown. */
-  readonly budgets: readonly Budget[] | undefined;
+  readonly budgets: readonly Pdb[] | undefined;
   readonly ending: boolean;
 }
 
 /** A budget, and those of the pods that it selects. */
 export interface BudgetedPods {
-  readonly budget: Budget;
+  readonly budget: Pdb;
   readonly pods: readonly PodFacts[];
 }
 
@@ -73,7 +73,7 @@ export interface DrainRehearsal {
 }
 
 /** @param pods of the node, all of them */
-export function rehearseDrain(node: string, pods: readonly PodFacts[], facts: BudgetFacts): DrainRehearsal {
+export function rehearseDrain(node: string, pods: readonly PodFacts[], facts: PdbFacts): DrainRehearsal {
   const moves = pods.filter(isEvictable).map((pod): MovingPod => ({
     pod,
     budgets: budgetsForPod(node, pod, facts),
@@ -100,17 +100,17 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
 };
 
 /** The first five, and how many more there are. */
-export const firstFew = (all: readonly string[]): string => firstOfList(all, 5);
+export const firstFew = (all: readonly string[]): string => truncatedList(all, 5);
 
 /** `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
-export function budgetInWords(budget: Budget): string {
+export function budgetInWords(budget: Pdb): string {
   const { allowed, healthy, desired, expected, wants } = budget;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
   return `${namespacedName(budget)}${wants === "" ? "" : ` (${wants})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
 }
 
 /** Why pods are still there, one by one, as far as it can be told. */
-export function podsLeftInWords(node: string, pods: readonly PodFacts[], facts: BudgetFacts | Unknown): string {
+export function podsLeftInWords(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);
     return `${firstFew(names)} (the budgets could not be asked: ${facts.unknown})`;

@@ -4,7 +4,7 @@ import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Where a leaving host stands with the load balancers and the scheduler. */
 export interface NodeStanding {
@@ -43,7 +43,7 @@ export function isCordonedOrOutOfPool(name: string, world: World, change: Change
 function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
-  return unlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
+  return undefinedIfRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
 }
 
 /** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */

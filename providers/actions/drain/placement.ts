@@ -1,5 +1,5 @@
 /** Where the pods of leaving hosts would go, by the scheduler's hard rules. */
-import type { Amounts, RoomFacts, RoomNode, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { Amounts, CapacityFacts, CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { Labels } from "../../cluster/api/disruption-budgets.ts";
 import { type NodeTerms, meetsNodeTerms } from "../../cluster/api/volumes.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
@@ -8,13 +8,13 @@ import { staysOnNode } from "./dry-run.ts";
 
 /** A pod for which no host is left. */
 export interface UnplacedPod {
-  readonly pod: RoomPod;
+  readonly pod: CapacityPod;
   readonly why: string;
 }
 
 export interface Placement {
   /** The pods that are made anew elsewhere. */
-  readonly moving: readonly RoomPod[];
+  readonly moving: readonly CapacityPod[];
   readonly unplaced: readonly UnplacedPod[];
   /** The hosts that stay and that one of them may use, with what is free there now. */
   readonly free: Amounts & { readonly hosts: number };
@@ -24,7 +24,7 @@ export interface Placement {
 
 /** A host that stays, as it fills. */
 interface FillingHost {
-  readonly node: RoomNode;
+  readonly node: CapacityNode;
   readonly ports: Set<string>;
   cpu: number;
   memory: number;
@@ -39,9 +39,9 @@ const cpuRounding = 1e-6;
  * @param first pods that are placed before the others, also if they are waiting for a host already
  */
 export function placePods(
-  { nodes, pods: all, volumes }: RoomFacts,
+  { nodes, pods: all, volumes }: CapacityFacts,
   leaving: ReadonlySet<string>,
-  first: (pod: RoomPod) => boolean,
+  first: (pod: CapacityPod) => boolean,
 ): Placement {
   const pods = all.filter(({ ending }) => !ending);
   const byNode = groupBy(pods, ({ node }) => node);
@@ -53,7 +53,7 @@ export function placePods(
   const left = (what: keyof Amounts): number => sumOf(usable, (host) => Math.max(0, host[what]));
   const free = { hosts: usable.length, cpu: left("cpu"), memory: left("memory") };
   const staying = usable.map(({ node }) => node);
-  const share = (over: readonly RoomNode[], besides: readonly RoomPod[]): number => {
+  const share = (over: readonly CapacityNode[], besides: readonly CapacityPod[]): number => {
     const asking = [...over.flatMap(({ name }) => byNode.get(name) ?? []), ...besides];
     return (
       sumOf(asking, ({ asks }) => asks.memory) /
@@ -81,15 +81,15 @@ export function placePods(
   return { moving, unplaced, free, memoryShare: [share([...staying, ...going], []), share(staying, moving)] };
 }
 
-const isMadeAnew = (pod: RoomPod): boolean => pod.owner !== "" && !staysOnNode(pod);
+const isMadeAnew = (pod: CapacityPod): boolean => pod.owner !== "" && !staysOnNode(pod);
 
-function fillingHost(node: RoomNode, pods: readonly RoomPod[]): FillingHost {
+function fillingHost(node: CapacityNode, pods: readonly CapacityPod[]): FillingHost {
   const host = { node, ports: new Set<string>(), ...node.offers };
   for (const pod of pods) putOn(host, pod);
   return host;
 }
 
-function putOn(host: FillingHost, { asks, hostPorts }: RoomPod): void {
+function putOn(host: FillingHost, { asks, hostPorts }: CapacityPod): void {
   host.cpu -= asks.cpu;
   host.memory -= asks.memory;
   host.pods -= 1;
@@ -98,7 +98,7 @@ function putOn(host: FillingHost, { asks, hostPorts }: RoomPod): void {
 
 /** The host with most memory free among those that fit; or else the rule that the last of them fail. */
 function hostFor(
-  pod: RoomPod,
+  pod: CapacityPod,
   ofVolumes: readonly NodeTerms[],
   hosts: readonly FillingHost[],
   placed: PlacedPods,
@@ -134,14 +134,14 @@ function hostFor(
   return fitting.reduce((best, host) => (host.memory > best.memory ? host : best));
 }
 
-const hasLabels = ({ labels }: RoomNode, wanted: Labels): boolean =>
+const hasLabels = ({ labels }: CapacityNode, wanted: Labels): boolean =>
   [...wanted].every(([key, value]) => labels.get(key) === value);
 
 /** Its node selector and its node affinity allow that Node. */
-export const suitsLabels = ({ selector, near }: RoomPod, node: RoomNode): boolean =>
+export const suitsLabels = ({ selector, near }: CapacityPod, node: CapacityNode): boolean =>
   hasLabels(node, selector) && meetsNodeTerms(near, node);
 
-const bearsTaints = ({ tolerations }: RoomPod, { taints }: RoomNode): boolean =>
+const bearsTaints = ({ tolerations }: CapacityPod, { taints }: CapacityNode): boolean =>
   taints.every(
     (taint) =>
       taint.effect === "PreferNoSchedule" ||

@@ -1,7 +1,7 @@
 /** Moves etcd's leadership away from a member that leaves. */
 import { quorum, quorumState } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { isNotOffered, reasonIn } from "../../formats/etcd/etcdctl-output.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
@@ -31,7 +31,7 @@ export const moveLeader = (context: StepContext, step: Step<"move-leader">): Pro
  * @param to preferred; another healthy staying member when it is ill by now
  */
 export async function handOverLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
-  await waitForAnswer(
+  await pollUntilDone(
     context,
     `another member than ${member} leads etcd`,
     electionTime,
@@ -41,7 +41,7 @@ export async function handOverLeadership(context: StepContext, host: string, mem
       if (leader !== undefined && leader !== member) return { done: true };
       const heir = chooseNextLeader(views, to);
       if (leader === undefined || heir === undefined) return { seen: describeLeaders(views) };
-      await permitChange(context);
+      await requireChangeAllowed(context);
       const output = await requestLeaderMove(context, host, heir);
       if (!isNotOffered(output)) return { seen: `${describeLeaders(views)}; ${reasonIn(output)}` };
       // stopping the leader costs a vote: with too few others, the removal itself ends its leadership
@@ -66,7 +66,7 @@ export const waitForHandover = (context: StepContext, member: string): Promise<v
 
 /** @param end when to give up without an error; otherwise the wait fails after `electionTime` */
 async function waitForOtherLeader(context: StepContext, member: string, end = Infinity): Promise<void> {
-  await waitForAnswer(context, `another member than ${member} leads etcd`, electionTime, async () => {
+  await pollUntilDone(context, `another member than ${member} leads etcd`, electionTime, async () => {
     const { leader, seen } = await askWhoLeads(context);
     return (leader !== noLeader && leader !== member) || Date.now() >= end ? { done: true } : { seen };
   });
@@ -97,7 +97,7 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
 export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
   const { host, member } = step;
   const end = Date.now() + etcdPatience * 1000;
-  const refusals = await waitForAnswer(
+  const refusals = await pollUntilDone(
     context,
     `the etcd of ${host} may be stopped`,
     etcdPatience,
@@ -117,7 +117,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
       refusals,
       `refused, the etcd of ${host}, which led, was not stopped and its member ${member} not removed; seen just before: `,
     );
-  await permitChange(context);
+  await requireChangeAllowed(context);
   await switchEtcdOff(context, host);
   await waitForOtherLeader(context, member);
 }

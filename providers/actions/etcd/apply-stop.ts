@@ -2,7 +2,7 @@
 import { hasEtcdService } from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { disableService, hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { disableService, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { disableManifest, waitUntilClosed } from "../static-pods/apply.ts";
 
@@ -13,7 +13,7 @@ export async function stopEtcdService(context: StepContext, { host }: { readonly
 
 /** Its service, or else its static pod. */
 export async function switchEtcdOff(context: StepContext, host: string): Promise<void> {
-  const facts = (await context.session.hosts({ [host]: hostOfChange(context, host).address }))[host];
+  const facts = (await context.session.hosts({ [host]: remoteHostOf(context, host).address }))[host];
   if (isReachable(facts) && hasEtcdService(facts)) await stopEtcdService(context, { host });
   else await disableManifest(context, host, etcdPod.manifest, etcdPod.port);
 }

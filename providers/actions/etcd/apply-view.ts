@@ -1,15 +1,15 @@
 /** Asks the hosts of etcd for their current view of it. */
 import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
-import { scriptInParts } from "../../cluster/host/framed-output.ts";
+import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { type EtcdFacts, masterFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { jsonListIn, parseEndpointStatus } from "../../formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
-import { askHost } from "../../remote/host/host.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { queryHost } from "../../remote/host/host.ts";
 
 export interface MemberView {
   readonly host: string;
@@ -19,15 +19,15 @@ export interface MemberView {
 }
 
 const memberViewScript = (address: string): string =>
-  scriptInParts(`${etcdShell(address)}
+  withFramedOutput(`${etcdShell(address)}
 value via $via
 ${etcdQuestions}`);
 
 /** A host's own member. Never throws. */
 export async function askMember(context: StepContext, host: string): Promise<MemberView> {
-  const remote = hostOfChange(context, host);
+  const remote = remoteHostOf(context, host);
   const options = { what: "asking etcd", deadline: 60 };
-  const facts = await askHost(remote, memberViewScript(remote.address), options, masterFacts);
+  const facts = await queryHost(remote, memberViewScript(remote.address), options, masterFacts);
   return isReachable(facts)
     ? { host, etcd: facts.etcd, seen: facts.etcdSeen }
     : { host, etcd: undefined, seen: facts.unreachable };
@@ -68,13 +68,13 @@ export const noLeader = "0";
 export async function askWhoLeads(context: StepContext): Promise<{ leader: string; seen: string }> {
   const options = { what: "asking who leads etcd", deadline: 30 };
   const answers = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
-    const remote = hostOfChange(context, host);
-    const answer = await askHost(
+    const remote = remoteHostOf(context, host);
+    const answer = await queryHost(
       remote,
       `${etcdShell(remote.address)}\ne3 endpoint status -w json`,
       options,
       (stdout) => ({
-        leader: unlessRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
+        leader: undefinedIfRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
       }),
     );
     return "leader" in answer
@@ -93,7 +93,7 @@ export async function runEtcdctl(
   args: readonly string[],
   what: string,
 ): Promise<string> {
-  const remote = hostOfChange(context, host);
+  const remote = remoteHostOf(context, host);
   const { stdout, stderr } = await remote.run(`${etcdShell(remote.address)}\ne3 ${args.map(quote).join(" ")}`, {
     what,
     deadline: 30,

@@ -2,9 +2,9 @@
 import { setAsideScript } from "../../cluster/etcd/shell.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
-import { memberOfHost, membersFitting } from "../../engine/model/members.ts";
+import { memberOfHost, matchingMembers } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -36,7 +36,7 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
   let rest: string[] = [];
   let askedToStepAside = false;
   let waited = false;
-  const refusals = await waitForAnswer(
+  const refusals = await pollUntilDone(
     context,
     `etcd member ${step.member} removed`,
     etcdPatience,
@@ -62,7 +62,7 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
         await handOverLeadership(context, step.of, step.member);
         return { seen: "it led, and was asked to hand over" };
       }
-      await permitChange(context);
+      await requireChangeAllowed(context);
       const output = await requestMemberChange(
         context,
         step.host,
@@ -108,7 +108,7 @@ export async function requestMemberChange(
 /** Waits until every staying member is healthy, lists exactly `rest` and names one leader: twice, 2 s apart. */
 export async function waitUntilSettled(context: StepContext, rest: readonly string[]): Promise<void> {
   let good = 0;
-  await waitForAnswer(
+  await pollUntilDone(
     context,
     `every surviving etcd member is healthy and lists ${rest.length} members, twice`,
     etcdPatience,
@@ -130,7 +130,7 @@ function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly strin
   const ids = etcd.members.map(({ id }) => id);
   const same = ids.toSorted().join() === rest.toSorted().join();
   // an unstarted member is no fault if this change removes it too
-  const goes = new Set(leavingHostNames(change).flatMap((name) => membersFitting(name, change, etcd.members)));
+  const goes = new Set(leavingHostNames(change).flatMap((name) => matchingMembers(name, change, etcd.members)));
   return [
     ...(same ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
     ...etcd.members
@@ -152,13 +152,13 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
     if (member !== undefined)
       throw new Refusal("member-kept", `etcd's data on ${host} stays: ${through} still lists its member ${member.id}`);
   }
-  await permitChange(context);
+  await requireChangeAllowed(context);
   const to = `${masterPaths.etcdData}.removed-${context.session.run}`;
   const script = setAsideScript({
     from: masterPaths.etcdData,
     to,
     manifest: `${masterPaths.pods}/${etcdPod.manifest}`,
   });
-  await hostOfChange(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
+  await remoteHostOf(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
   context.say(`${host}: etcd's data is ${to} now`);
 }

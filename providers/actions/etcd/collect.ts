@@ -9,9 +9,9 @@ import {
   withHashes,
   withStatus,
 } from "../../cluster/etcd/member-survey.ts";
-import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
-import { membersFitting, membersToSurvey, stayingEtcd } from "../../engine/model/members.ts";
+import { matchingMembers, membersToSurvey, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
@@ -22,9 +22,9 @@ const mostLooks = 3;
 const secondsBetweenLooks = 2;
 
 /** Reads `world.survey` when a member is to be removed. Never throws: what could not be asked is `unknown`. */
-export async function surveyMembers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function surveyMembers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
-  if (!leavingHostNames(change).some((name) => membersFitting(name, change, listed).length > 0)) return {};
+  if (!leavingHostNames(change).some((name) => matchingMembers(name, change, listed).length > 0)) return {};
   const members = membersToSurvey(world, change);
   const through = Object.entries(stayingAs(change, "etcd")).filter(
     ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,

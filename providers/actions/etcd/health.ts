@@ -5,12 +5,12 @@ import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, refusalsFrom } from "../../engine/model/check-result.ts";
+import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
 import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** A staying host's certificate is refused with fewer than `leastDays` left, and noted with fewer than `fewDays`. */
 const leastDays = 7;
@@ -20,7 +20,7 @@ const day = 86_400;
 /** Refuses only while a member is still to be removed; expiring certificates are noted in any case. */
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
-  const observed = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  const observed = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   const ending = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
     endingCertificates(name, world.hosts[name], staysAs(name, change, "etcd")),
   );
@@ -53,7 +53,7 @@ export const etcdHealth: PreflightCheck = (world, change) => {
 export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
   if (view === undefined) return [new Refusal("etcd-down", "no master that stays could say who the etcd members are")];
-  const ambiguous = refusalsFrom(() => observedMembers(world, change, view.etcd));
+  const ambiguous = catchRefusals(() => observedMembers(world, change, view.etcd));
   if (ambiguous.length > 0) return ambiguous;
   const members = observedMembers(world, change, view.etcd);
   const { reasons } = decideRemovals({ ...removalQuestion(members, change), planned });
@@ -161,7 +161,7 @@ function noteMissingHashes(survey: MemberSurvey): string[] {
   return without.length === 0
     ? []
     : [
-        `${without.length === all.length ? "this etcd" : `the etcd of ${firstOfList(without, 4)}`} has no hash of its data (it came with 3.3): that all members hold the same is not proved`,
+        `${without.length === all.length ? "this etcd" : `the etcd of ${truncatedList(without, 4)}`} has no hash of its data (it came with 3.3): that all members hold the same is not proved`,
       ];
 }
 
@@ -170,7 +170,7 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
     .filter(([, { hash }]) => hash === undefined)
     .map(([name, { seen }]) => `${name}: ${seen}`);
   return [
-    ...(failed.length === 0 ? [] : [`the hash of etcd's data could not be had of ${firstOfList(failed, 4)}`]),
+    ...(failed.length === 0 ? [] : [`the hash of etcd's data could not be had of ${truncatedList(failed, 4)}`]),
     ...(compactionsOf(survey.members).length > 1
       ? [`the etcd members were compacted at different revisions on ${survey.looks} looks: their data was not compared`]
       : []),

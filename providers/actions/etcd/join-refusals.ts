@@ -5,7 +5,7 @@ import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { refuseEndingCertificates } from "./health.ts";
 
 const secondMember = "second-member";
@@ -13,7 +13,7 @@ const secondMember = "second-member";
 /** Every member must be healthy, and free of alarms. */
 export function objectionsOfMembers(host: string, world: World, change: Change): Refusal[] {
   const view = stayingEtcd(world, change);
-  const members = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   if (members === undefined) return [new Refusal("etcd-down", "no host that stays could say who the etcd members are")];
   const ill = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)

@@ -4,13 +4,13 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
-import { editOfHostFile, fileEditStep, stayingMasterFacts } from "../../engine/model/planner.ts";
+import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Planner, World } from "../../engine/model/world.ts";
 import { type NamedMember, confForJoining } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { Unanswered } from "../../formats/text/refusal.ts";
+import { FactsUnavailable } from "../../formats/text/refusal.ts";
 import { etcdConfOf, etcdOffSteps, setAsideStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -24,9 +24,9 @@ declare module "../../engine/model/step.ts" {
 export const planJoiningHosts: Planner = (world, change) => {
   if (rejoiningMasters(change).length === 0) return [];
   const view = stayingEtcd(world, change);
-  if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
+  if (view === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
   return rejoiningMasters(change).flatMap((host): Step[] => {
-    const facts = stayingMasterFacts(world, host);
+    const facts = requireMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes(etcdPod.manifest)) return [];
     const join = joinStep(host, joiningMember(host, world, change), view.host, member);
@@ -36,7 +36,7 @@ export const planJoiningHosts: Planner = (world, change) => {
 
 /** etcd.conf comes before the data goes: started on an empty folder with the old file, etcd would found a cluster. */
 function preparingSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
-  const facts = stayingMasterFacts(world, host);
+  const facts = requireMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);
   const edit = editOfHostFile(host, file, (text) => confForJoining(text, members));
   const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";

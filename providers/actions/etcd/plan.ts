@@ -5,13 +5,13 @@ import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/
 import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { stayingMasterFacts } from "../../engine/model/planner.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
 import { ownEndpoint } from "../../formats/etcd/manifest.ts";
 import type { FileFacts } from "../../formats/facts.ts";
-import { Unanswered, refusedAt } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, withRefusalContext } from "../../formats/text/refusal.ts";
 import { disableManifestSteps } from "../static-pods/plan.ts";
 
 export const serviceOffCommands = [unitCommand("disable --now", etcdUnit)];
@@ -32,9 +32,10 @@ export const setAsideStep = (host: string): Step => ({
 
 /** @throws Unanswered when it could not be read */
 export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
-  const facts = stayingMasterFacts(world, host);
+  const facts = requireMasterFacts(world, host);
   const file = facts.files.etcdConf;
-  if (file === undefined) throw new Unanswered(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
+  if (file === undefined)
+    throw new FactsUnavailable(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
   return { file, reader: etcdConfReader(facts) };
 }
 
@@ -45,9 +46,10 @@ export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;
  * @throws Refusal when the manifest names another host
  */
 export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {
-  const { manifest } = stayingMasterFacts(world, host).files;
+  const { manifest } = requireMasterFacts(world, host).files;
   const endpoint =
-    manifest && refusedAt(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
+    manifest &&
+    withRefusalContext(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
   return {
     endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
     named: endpoint !== undefined,

@@ -1,18 +1,18 @@
 /** Who is to be first in `[masters]` and `[etcd]`: openshift-ansible takes that host for the holder of the CA. */
-import type { AuthorityName } from "../../cluster/archive/archived-ca.ts";
-import { authorityDetails } from "../../cluster/master/ca-transfer.ts";
+import type { CaName } from "../../cluster/archive/archived-ca.ts";
+import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavingHostNames, returningMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { FirstOfGroup } from "../../formats/inventory/edit.ts";
-import { type Holding, custodyOf, hasSameCertificate, keeperAfter } from "../ca-holders.ts";
+import { type Holding, findCaHolders, hasSameCertificate, keeperAfter } from "../ca-holders.ts";
 import { firstsWithout } from "./leaving.ts";
 
 export const authorityHolders = (world: World, change: Change): FirstOfGroup[] =>
-  (["openshift", "etcd"] as const satisfies readonly AuthorityName[]).flatMap((name) => {
+  (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((name) => {
     const keeper = keeperAfter(world, change, name);
-    return keeper === undefined ? [] : [{ group: authorityDetails[name].group, host: identityOf(keeper, change) }];
+    return keeper === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(keeper, change) }];
   });
 
 export const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
@@ -26,7 +26,7 @@ export function holdersAfterReturn(world: World, change: Change): readonly First
   const ofRemoval = holdersAfterRemoval(world, change);
   if (ofRemoval.length > 0) return ofRemoval;
   return authorityHolders(world, change).filter(({ group }) => {
-    const { holder, held } = custodyOf(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
+    const { holder, held } = findCaHolders(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
     const isAsNew = ({ serial, certificate }: Holding): boolean =>
       serial === holder?.serial && hasSameCertificate(certificate, holder.certificate);
     return !held.some((holding) => holding.host in returningMasters(change) && isAsNew(holding));

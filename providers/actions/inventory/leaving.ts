@@ -15,10 +15,10 @@ import { groupBy } from "../../formats/collections.ts";
 import type { EditedInventories, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { type Inventories, joinInventories, namesInInventory } from "../../formats/inventory/files.ts";
 import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
-import { nothingBeside } from "../../formats/inventory/model/inventory.ts";
+import { noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { type KeptGroup, formatGroups, groupsBesideEtcd } from "../../formats/inventory/model/leave-group.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { holdersAfterRemoval } from "./ca-hosts.ts";
 
 /** So many hosts or paths are named in a title. */
@@ -62,7 +62,7 @@ export function takingOut(hosts: readonly LeavingIdentity[]): string {
     ),
   ].map(([where, some]) => {
     const names = some.map(({ name }) => name);
-    return `${firstOfList(names, mostInTitle)} out of ${where}`;
+    return `${truncatedList(names, mostInTitle)} out of ${where}`;
   });
   return `take ${parts.join(" and ")}`;
 }
@@ -97,13 +97,13 @@ export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Se
   const { hosts } = texts.beside;
   if (hosts.size === 0) return new Set();
   const all = texts.read();
-  const byLines = joinInventories(all.files, nothingBeside);
+  const byLines = joinInventories(all.files, noVarsFiles);
   const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in stayingHosts(change)));
   const leaving = leavingWholly(all, change);
   const isLeavingHost = anyHostMatcher(leaving);
   return new Set([
     ...leaving.flatMap((host) => {
-      const known = unlessRefused(() => namesInInventory(byLines, host));
+      const known = undefinedIfRefused(() => namesInInventory(byLines, host));
       return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
     }),
     ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),

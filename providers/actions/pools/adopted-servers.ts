@@ -8,7 +8,7 @@ import { mapValues } from "../../formats/collections.ts";
 import { fileWithText, isReachable } from "../../formats/facts.ts";
 import { HaproxyConfig, apiLines } from "../../formats/haproxy/edit.ts";
 import { addHostServers } from "../../formats/haproxy/new-servers.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /**
  * The configuration with the adopted masters that it has no line for; whoever has one was put there on purpose.
@@ -35,7 +35,7 @@ export function withAdoptedServers(world: World, change: Change): World {
   if (!hasOperation(change, "adoption")) return world;
   const balancers = mapValues(world.balancers, (facts) =>
     isReachable(facts)
-      ? (unlessRefused(() => balancerWith(facts, adoptedServers(facts, change).config)) ?? facts)
+      ? (undefinedIfRefused(() => balancerWith(facts, adoptedServers(facts, change).config)) ?? facts)
       : facts,
   );
   return { ...world, balancers };

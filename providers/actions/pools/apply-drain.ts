@@ -3,7 +3,7 @@ import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { drainScript, haproxyOutput, tellScript } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, drainLimits, runtimeCommand } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { runWithProgress } from "../../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./collect.ts";
 
@@ -37,7 +37,7 @@ export async function drainServers(
     options.peers.length > 0 ? options.peers.join(", ") : options.servers.map(({ server }) => server).join(", ");
   let left = "0";
   const { code, lines } = await runWithProgress(
-    hostOfChange(context, name),
+    remoteHostOf(context, name),
     script,
     { what: `draining ${what}`, deadline: seconds + 60, idle: 60 },
     (line) => {
@@ -66,8 +66,8 @@ export async function undrainServers(
   if (drained.length === 0) return;
   const commands = drained.map((server) => runtimeCommand(facts, server, "ready"));
   const options = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
-  const result = await permitChange(context)
-    .then(() => hostOfChange(context, name).run(tellScript(facts.socket, commands), options))
+  const result = await requireChangeAllowed(context)
+    .then(() => remoteHostOf(context, name).run(tellScript(facts.socket, commands), options))
     .catch((error: unknown) => error);
   if (result instanceof Error)
     context.say(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);

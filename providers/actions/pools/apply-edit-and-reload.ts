@@ -10,7 +10,7 @@ import {
 } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { applyEdit, hostOfChange, keptCopyPath, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { applyEdit, remoteHostOf, keptCopyPath, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { readFile } from "../../remote/host/files.ts";
@@ -41,7 +41,7 @@ export async function editLoadProve(
   try {
     for (const edit of edits) {
       // a drain may have lasted longer than pulumi
-      await permitChange(context);
+      await requireChangeAllowed(context);
       await editCheckedFile(context, name, facts, edit);
       done.push(edit);
     }
@@ -55,7 +55,7 @@ export async function editLoadProve(
       throw error;
     }
     // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
-    await permitChange(context);
+    await requireChangeAllowed(context);
     const why = messageOf(error);
     context.say(`not proved, putting back what was there: ${why}`);
     const again = await restoreOldFiles(context, name, facts, done, leaving);
@@ -76,7 +76,7 @@ function editCheckedFile(
   const shell = unitShell(haproxySettings(context, name).service);
   return applyEdit(
     context,
-    hostOfChange(context, name),
+    remoteHostOf(context, name),
     edit,
     (temporary) => `${shell}\nas_unit ${checkCommand(facts, { [edit.before.path]: temporary })} 2>&1`,
   );
@@ -105,7 +105,7 @@ export async function loadAndProve(
         ? { script: reloadScript(settings.service, settings.restart), reloads: true }
         : { script: first, reloads: false },
   });
-  const { code, stdout } = await hostOfChange(context, name).run(script, {
+  const { code, stdout } = await remoteHostOf(context, name).run(script, {
     what: how === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
     deadline: proofSeconds + 120,
     ok: [0, ...Object.values(balancerExitCodes)],
@@ -126,7 +126,7 @@ async function restoreOldFiles(
   done: readonly FileReplacement[],
   { gone, drained }: DroppedServers,
 ): Promise<string> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   for (const edit of done.toReversed()) {
     const { path } = edit.before;
     const file = await readFile(host, path);

@@ -10,7 +10,7 @@ import {
 } from "../../cluster/haproxy/server-state.ts";
 import { balancerTurns } from "../../engine/lifecycle/declared-resources.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { permitChange } from "../../engine/lifecycle/step-context.ts";
+import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { acknowledgedSections, identityAtBalancer } from "../../engine/model/pools.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
@@ -42,7 +42,7 @@ export async function takeOutOfPools(
         const others = await awaitOthersUp(context, name, facts, lines);
         const peers = peersOf(lines, identity);
         if (canSetState(facts)) {
-          await permitChange(context);
+          await requireChangeAllowed(context);
           touched.push(name);
           const then = lines.map((line) => runtimeCommand(facts, line, "maint"));
           begin(() => drainServers(context, name, facts, { servers: lines, peers, then }));
@@ -69,7 +69,7 @@ export async function takeOutOfPools(
 /** @param reloads load balancer → what is done there */
 async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
   for (const turn of balancerTurns([...reloads.keys()], context.change.settings)) {
-    await permitChange(context);
+    await requireChangeAllowed(context);
     await runConcurrently(turn, turn.length, async (name) => reloads.get(name)?.());
   }
 }
@@ -77,7 +77,7 @@ async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, 
 /** Never hides the failure before it; the next run puts back what this cannot. */
 async function tryPutBack(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   try {
-    await permitChange(context);
+    await requireChangeAllowed(context);
     await putBackInPools(context, name, node);
   } catch (error) {
     const why = messageOf(error);
@@ -97,7 +97,7 @@ export async function putBackInAllPools(
   node: HostIdentity,
 ): Promise<void> {
   const balancers = await lookAtBalancers(context, names);
-  await permitChange(context);
+  await requireChangeAllowed(context);
   await withWorkBeside(async (begin) => {
     const reloads = new Map<string, () => Promise<void>>();
     for (const { name, facts } of balancers) {

@@ -3,7 +3,7 @@ import { type BalancerFacts, balancerFacts } from "../../cluster/haproxy/facts.t
 import { balancerProbe } from "../../cluster/haproxy/probe.ts";
 import { type PoolServer, isRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { askAtApiPort } from "../../engine/model/api-ports.ts";
 import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
@@ -22,7 +22,7 @@ export async function lookAtBalancer(context: StepContext, name: string): Promis
   const facts = await askAtApiPort(entry, context.change, async (api) => {
     const probe = balancerProbe(balancerProbeOptions(entry, context.change, api));
     const options = { what: `looking at ${name}`, deadline: 60, limit: 2 ** 25, ok: "any" } as const;
-    const { stdout } = await hostOfChange(context, name).ask(probe, options);
+    const { stdout } = await remoteHostOf(context, name).ask(probe, options);
     return balancerFacts(stdout, entry.config, api);
   });
   if (facts.config.files.length === 0)
@@ -46,7 +46,7 @@ export async function awaitOthersUp(
   );
   if (facts.stats === undefined) return [];
   let rows = facts.stats;
-  await waitForAnswer(context, `${name}: another server of each pool is UP`, proofSeconds, async () => {
+  await pollUntilDone(context, `${name}: another server of each pool is UP`, proofSeconds, async () => {
     const isDown = (server: PoolServer) => rows.some((row) => isRowOf(row, server) && row.status.startsWith("DOWN"));
     const alone = going.filter(
       (goes) => !isDown(goes) && !others.some((server) => server.section === goes.section && isServerUp(rows, server)),

@@ -3,7 +3,7 @@ import { canSetState, runtimeCommand, serviceEdits, switchableLines } from "../.
 import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { answeredBalancer } from "../../engine/model/planner.ts";
+import { requireBalancerFacts } from "../../engine/model/planner.ts";
 import { acknowledgedSections, identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -24,7 +24,7 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
  * @throws Refusal when that cannot be done
  */
 export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
-  const facts = answeredBalancer(world, change, balancer);
+  const facts = requireBalancerFacts(world, change, balancer);
   const node = identityAtBalancer(facts, name, change);
   const lone = acknowledgedSections(facts, node, change);
   if (!canSetState(facts)) {
@@ -46,7 +46,7 @@ export function poolsToLeave(name: string, world: World, change: Change): string
     return [];
   const after = afterReturn(change);
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
-    const facts = answeredBalancer(world, change, balancer);
+    const facts = requireBalancerFacts(world, change, balancer);
     const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
     // a pending reload comes first, and resets the state at run time
     return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);

@@ -20,7 +20,7 @@ import {
   leavingMasters,
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
-import { answeredBalancer, listEditInWords, nobodyLeaves } from "../../engine/model/planner.ts";
+import { requireBalancerFacts, describeListEdit, noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer, serverOf, serversBesideNodes } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
@@ -39,7 +39,7 @@ import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remem
 import { addressPart } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { Refusal, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, withRefusalContext, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { adoptedServers, balancerWith } from "./adopted-servers.ts";
 import { dispensableSections } from "./emptied-pools.ts";
 
@@ -134,10 +134,10 @@ export const planBalancer =
     if (settings?.kind !== "haproxy") return [];
     const back = mastersWithLostLines(world, change, balancer, knownLines);
     const adopts = adoptedMasters(change).length > 0;
-    const isIdle = nobodyLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
+    const isIdle = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
     if (isIdle && !adopts) return [];
-    const facts = answeredBalancer(world, change, balancer);
-    const { config, added } = refusedAt(balancer, () => adoptedServers(facts, change));
+    const facts = requireBalancerFacts(world, change, balancer);
+    const { config, added } = withRefusalContext(balancer, () => adoptedServers(facts, change));
     const pools = { balancer, settings, knownLines, back, grown: config, added };
     if (isIdle && added.length === 0) return [];
     const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
@@ -165,7 +165,7 @@ function balanceSteps(
   facts: BalancerFacts,
   change: Change,
 ): Step[] {
-  const { config, dropped, peers, takesOut, emptied } = refusedAt(balancer, () =>
+  const { config, dropped, peers, takesOut, emptied } = withRefusalContext(balancer, () =>
     withoutLeavingServers(grown, facts, settings, change),
   );
   const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
@@ -204,7 +204,7 @@ function titleOf(
 ): string {
   const load = `${restart ? "restart" : "reload"} ${service}`;
   if (!edits) return `${load}: it still runs without the last edit`;
-  const lines = listEditInWords({ added, dropped: takesOut }, "the pools");
+  const lines = describeListEdit({ added, dropped: takesOut }, "the pools");
   const again = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
   const proof = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
   return [lines, again, load, proof].filter((part) => part !== "").join(", ");
@@ -277,7 +277,7 @@ export function withLostLines(
   change: Change,
 ): HaproxyConfig {
   return (
-    unlessRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
+    undefinedIfRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
     config
   );
 }

@@ -4,7 +4,7 @@ import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { askForOutput, hostOfChange, shortPause, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { queryOutput, remoteHostOf, shortPause, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -25,7 +25,7 @@ export async function disableManifest(
   manifest: string,
   port: number,
 ): Promise<void> {
-  await hostOfChange(context, name).run(moveManifestScript(manifest), {
+  await remoteHostOf(context, name).run(moveManifestScript(manifest), {
     what: `moving ${manifest} away`,
     deadline: 30,
   });
@@ -35,7 +35,7 @@ export async function disableManifest(
 export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
   const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
-  await hostOfChange(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
+  await remoteHostOf(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
 }
 
 export const waitUntilClosed = (context: StepContext, name: string, port: number): Promise<void> =>
@@ -47,14 +47,14 @@ export async function waitForPort(
   port: number,
   wanted: "open" | "closed",
 ): Promise<void> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   const ask = async (): Promise<{ done: true } | { seen: string }> => {
     const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
     const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
     const isOpen = stdout.trim() !== "";
     return isOpen === (wanted === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
   };
-  await waitForAnswer(context, `${name}: port ${port} ${wanted}`, 120, ask, shortPause);
+  await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, ask, shortPause);
 }
 
 /** Controllers and API off on the leaving host; with `lease`, until other masters hold the controllers' leases. */
@@ -64,7 +64,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
   await disableManifest(context, step.host, step.manifest, step.port);
   if (isApi) await withdrawEndpoint(context, step.host);
   if (!step.lease) return;
-  const holders = await waitForAnswer(
+  const holders = await pollUntilDone(
     context,
     "other masters hold the controllers' leases",
     120,
@@ -81,6 +81,6 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
 
 async function lookAtLeases(context: StepContext): Promise<Leases> {
   const [first = ""] = stayingMasters(context.change);
-  const stdout = await askForOutput(context, first, leasesProbe(), "asking who holds the controllers' leases", 60);
+  const stdout = await queryOutput(context, first, leasesProbe(), "asking who holds the controllers' leases", 60);
   return withDeclaredNames(clusterFacts(stdout), context.change).controllers;
 }

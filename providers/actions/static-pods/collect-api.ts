@@ -1,7 +1,7 @@
 /** Checks whether a master's API listens and is ready. */
 import { apiPortShell } from "../../cluster/host/probe.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { askForOutput } from "../../engine/lifecycle/step-context.ts";
+import { queryOutput } from "../../engine/lifecycle/step-context.ts";
 import { quote } from "../../formats/text/quote.ts";
 
 /**
@@ -23,11 +23,11 @@ export async function askReadiness(
   host: string,
   port: ApiPort,
 ): Promise<{ ready: boolean; seen: string }> {
-  const stdout = await askForOutput(context, host, readinessScript(port), "asking for readiness", 30);
+  const stdout = await queryOutput(context, host, readinessScript(port), "asking for readiness", 30);
   return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
 export async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
   const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
-  return (await askForOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
+  return (await queryOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
 }

@@ -26,7 +26,7 @@ import { lastWordsIn } from "../../cluster/master/crash-log.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { parseCount } from "../../formats/etcd/etcdctl-output.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
@@ -186,7 +186,7 @@ async function readObjects(sandbox: Sandbox, { master, today }: BootOrder): Prom
     if (attempt === readingAttempts)
       throw new Refusal(
         "drill-failed",
-        `the API of ${master.backup.host} starts from its backup, and cannot read ${firstOfList(unread, 3)}`,
+        `the API of ${master.backup.host} starts from its backup, and cannot read ${truncatedList(unread, 3)}`,
       );
     await waitSeconds(5);
   }

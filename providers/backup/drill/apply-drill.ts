@@ -9,7 +9,7 @@ import type { Settings } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { storedBackups } from "../store/stored-sets.ts";
@@ -163,7 +163,7 @@ async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedOb
   let first: Unreachable | undefined;
   for (const host of masters) {
     const options = { what: "counting the cluster's objects", deadline: countingSeconds };
-    const objects = await askHost(host, objectsProbe(), options, parseObjects);
+    const objects = await queryHost(host, objectsProbe(), options, parseObjects);
     if (isReachable(objects)) return objects;
     first ??= objects;
   }

@@ -10,7 +10,7 @@ import {
 } from "../../cluster/master/images.ts";
 import { type MachineLacks, machineProbe, parseMissing } from "../../cluster/master/prerequisites.ts";
 import { type Unknown, isReachable } from "../../formats/facts.ts";
-import { type RemoteHost, askHost, askOrUnknown } from "../../remote/host/host.ts";
+import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 
 /**
  * @param archived packages.txt of the archive, and the images of its static pods
@@ -25,7 +25,7 @@ export async function collectLacks(
   const { pod, daemons }: NodeImages = "unknown" in node ? { daemons: [] } : node;
   const wanted = [...archived.images, ...daemons];
   const options = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
-  const missing = await askHost(host, machineProbe(wanted, pod), options, (stdout) =>
+  const missing = await queryHost(host, machineProbe(wanted, pod), options, (stdout) =>
     parseMissing(stdout, archived.packages, wanted),
   );
   if (!isReachable(missing)) throw new Error(missing.unreachable);
@@ -44,7 +44,7 @@ export async function collectLacks(
 async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages | Unknown> {
   let images: NodeImages | Unknown = { unknown: "no other master answers" };
   for (const peer of peers) {
-    images = await askOrUnknown(peer, nodeImagesProbe(), { what: "listing images", deadline: 60 }, parseNodeImages);
+    images = await queryOrUnknown(peer, nodeImagesProbe(), { what: "listing images", deadline: 60 }, parseNodeImages);
     if (!("unknown" in images)) break;
   }
   return images;
@@ -55,7 +55,7 @@ async function probeDigests(peers: readonly RemoteHost[], images: readonly strin
   if (images.length === 0) return new Map();
   const options = { what: "reading the images' digests", deadline: 120 };
   const answers = await Promise.all(
-    peers.map((peer) => askHost(peer, digestsProbe(images), options, (stdout) => parseDigests(stdout, images))),
+    peers.map((peer) => queryHost(peer, digestsProbe(images), options, (stdout) => parseDigests(stdout, images))),
   );
   return new Map(answers.toReversed().flatMap((digests) => (isReachable(digests) ? [...digests] : [])));
 }

@@ -7,7 +7,7 @@ import { tarAttributesShell } from "../../cluster/archive/shell.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
+import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { type FileDifference, type FileOnHost, restoreFileNames } from "./compare.ts";
 
 /** In front of every path; empty on a real host. No trailing slash, resolved. */
@@ -200,7 +200,7 @@ export function putBackScript(options: PutBackOptions, list: { bytes: number; sh
   rm -rf -- "$work"
 }
 mkdir -- "$work" "$work/tree" || die "$work cannot be made"
-${atScriptEnd("clean")}`,
+${cleanupOnExit("clean")}`,
     sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "the list did not arrive whole"
 has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "$folder has $has KiB free, twice the need of ${list.kib} KiB is wanted"`,
     extraction(options.compressed),

@@ -1,7 +1,7 @@
 /** The archives of a host on this machine that hold a certificate authority, verified; the newest first. */
 import { join } from "node:path";
 import { z } from "zod";
-import { type ArchivedAuthority, authorityPlaces } from "../../cluster/archive/archived-ca.ts";
+import { type ArchivedCa, authorityPlaces } from "../../cluster/archive/archived-ca.ts";
 import { signerFolders } from "../../cluster/paths.ts";
 import { newestFirst } from "../sets.ts";
 import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
@@ -31,7 +31,7 @@ const manifest = z.object({
  * was found.
  * @param folder of all archives; those of a host are in the one of its name
  */
-export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]> {
+export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedCa[]> {
   const archives = await tarArchivesIn(join(folder, host));
   const read = await Promise.all(archives.map((archive) => readAuthorityArchive(archive, host)));
   const all = newestFirst(
@@ -40,7 +40,7 @@ export async function archivedAuthorities(folder: string, host: string): Promise
     Date.now(),
   );
   const missing = new Set(all.flatMap(({ places }) => places.map(({ path }) => path)));
-  const verified: ArchivedAuthority[] = [];
+  const verified: ArchivedCa[] = [];
   for (const candidate of all) {
     if (missing.size === 0) break;
     if (!(await isUnaltered(candidate))) continue;
@@ -51,7 +51,7 @@ export async function archivedAuthorities(folder: string, host: string): Promise
 }
 
 /** Reads an archive's manifest; undefined if it is another host's, or lists no certificate authority. */
-async function readAuthorityArchive(archive: string, host: string): Promise<ArchivedAuthority | undefined> {
+async function readAuthorityArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
   const parsed = manifest.safeParse(await readManifest(archive));
   if (!parsed.success || parsed.data.host !== host) return undefined;
   const { data } = parsed;

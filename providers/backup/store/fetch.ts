@@ -6,7 +6,7 @@ import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { BackupOptions } from "../apply-archive.ts";
-import { type ArrivedFile, receiveFile } from "./receive.ts";
+import { type ReceivedFile, receiveFile } from "./receive.ts";
 import { sealOnHost, storedBackup } from "./verify-copy.ts";
 
 /**
@@ -20,7 +20,7 @@ export async function fetchBackup(
   kind: BackupKind,
   place: BackupPlace,
   there: { bytes: number; sha256: string },
-  prove: (arrival: ArrivedFile) => Promise<object>,
+  prove: (arrival: ReceivedFile) => Promise<object>,
 ): Promise<StoredFile & { path: string }> {
   const what = `copying ${place.path} to ${join(options.archive, host.name)}`;
   const delivery = {

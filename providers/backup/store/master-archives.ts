@@ -4,7 +4,7 @@ import { basename, dirname } from "node:path";
 import { buffer } from "node:stream/consumers";
 import tar from "tar-stream";
 import { z } from "zod";
-import { largestFile } from "../../cluster/host/framed-output.ts";
+import { maxFileBytes } from "../../cluster/host/framed-output.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { backupRunIn } from "../../formats/backup-names.ts";
@@ -14,7 +14,7 @@ import { sha256Hex } from "../../formats/text/sha256.ts";
 import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
 import { backupsAmong, isInFuture, newestFirst, timeOfSet } from "../sets.ts";
 import { readManifest, tarArchivesIn } from "./local-archive.ts";
-import { openingBy, plainTar } from "./open-archive.ts";
+import { decryptionOptionsFor, plainTar } from "./open-archive.ts";
 import { readEntries } from "./tar-entries.ts";
 
 const manifestSchema = z.object({
@@ -74,7 +74,7 @@ export async function readArchivedFiles(
   paths: readonly string[],
   settings: Settings,
 ): Promise<{ backup: VerifiedBackup; files: ArchivedFile[] }> {
-  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   return { backup, files: await readVerifiedFiles(backup, paths, settings) };
 }
 
@@ -86,7 +86,7 @@ export async function readVerifiedFiles(
   backup: VerifiedBackup,
   paths: readonly string[],
   settings: Settings,
-  most = largestFile,
+  most = maxFileBytes,
 ): Promise<ArchivedFile[]> {
   const { archive } = backup;
   const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
@@ -96,7 +96,7 @@ export async function readVerifiedFiles(
     .map((path) => ({ path, source: sources.get(path) ?? sources.get(links.get(path) ?? "") }));
   const captured = new Set(wanted.map(({ source }) => source?.path));
   const contents = new Map<string, Buffer>();
-  await readEntries(await plainTar(archive, openingBy(settings.backup.identity)), {
+  await readEntries(await plainTar(archive, decryptionOptionsFor(settings.backup.identity)), {
     each: () => undefined,
     most,
     capture: (path) => captured.has(path),

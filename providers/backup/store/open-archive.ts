@@ -19,7 +19,7 @@ export interface DecryptionOptions {
 }
 
 /** @param identity a file as the configuration or an option names it */
-export const openingBy = (identity: string | undefined): DecryptionOptions =>
+export const decryptionOptionsFor = (identity: string | undefined): DecryptionOptions =>
   identity === undefined ? {} : { identityFile: expandHome(identity) };
 
 export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);

@@ -30,7 +30,7 @@ export interface FileDelivery {
 }
 
 /** A file that arrived and has no final name yet. */
-export interface ArrivedFile {
+export interface ReceivedFile {
   /** Size of the plain bytes, as on the host. */
   readonly bytes: number;
   /** Their hash, hexadecimal: read back from the disk, or computed on the way if the file is encrypted. */
@@ -61,8 +61,8 @@ const stride = 32 * 2 ** 20;
 export async function receiveFile(
   host: RemoteHost,
   delivery: FileDelivery,
-  seal: (arrival: ArrivedFile) => Promise<object>,
-): Promise<ArrivedFile> {
+  seal: (arrival: ReceivedFile) => Promise<object>,
+): Promise<ReceivedFile> {
   const archive = `${delivery.into}${delivery.encryption === undefined ? "" : ".age"}`;
   const part = `${archive}.part`;
   await makePrivateFolder(dirname(archive));
@@ -104,7 +104,7 @@ async function checkRoomHere(folder: string, delivery: FileDelivery): Promise<vo
     );
 }
 
-async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, part: string): Promise<ArrivedFile> {
+async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, part: string): Promise<ReceivedFile> {
   const fail = (seen: string, remedy: string, cause?: unknown) =>
     new RemoteError({ host: host.name, what: delivery.what, outcome: "failed", seen, remedy, cause });
   // At least 1 MB/s, and never less than ten minutes.

@@ -3,9 +3,9 @@ import { rm } from "node:fs/promises";
 import { posix } from "node:path";
 import { z } from "zod";
 import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/shell.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, sparedSets } from "../retention.ts";
 import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet } from "../sets.ts";
 import { manifestPath, readManifest } from "./local-archive.ts";
@@ -75,7 +75,7 @@ async function ofThisCluster(
   }
   if (foreign.length > 0)
     warn(
-      `${archive} also has sets of another cluster: ${firstOfList(foreign, 3)}. They are left alone, but a drill may ` +
+      `${archive} also has sets of another cluster: ${truncatedList(foreign, 3)}. They are left alone, but a drill may ` +
         "pick one. Give each stack its own backup.archive.",
     );
   return own;
@@ -92,13 +92,13 @@ function warnOfUncounted(local: readonly CheckedBackup[], { current, now, archiv
   const ahead = backupSetsOf(local, now).flatMap(({ name, isAhead }) => (isAhead ? name : []));
   if (ahead.length > 0)
     warn(
-      `${archive} has sets that are dated in the future: ${firstOfList(ahead, 3)}. They are not counted and not removed. ` +
+      `${archive} has sets that are dated in the future: ${truncatedList(ahead, 3)}. They are not counted and not removed. ` +
         "Check this machine's clock; if it is right, delete their files here and on the hosts.",
     );
   const damaged = local.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
   if (damaged.length > 0)
     warn(
-      `These files do not match their manifests, and do not count as backups: ${firstOfList(damaged, 3)}. ` +
+      `These files do not match their manifests, and do not count as backups: ${truncatedList(damaged, 3)}. ` +
         "Check this machine's disk, then delete them.",
     );
 }
@@ -113,7 +113,12 @@ async function listCopies(
   { directory, warn }: PruneOptions,
 ): Promise<BackupCopy[]> {
   const folder = posix.join(directory, host.name);
-  const sizes = await askHost(host, listBackupsScript(folder), { what: `listing ${folder}`, deadline: 60 }, parseSizes);
+  const sizes = await queryHost(
+    host,
+    listBackupsScript(folder),
+    { what: `listing ${folder}`, deadline: 60 },
+    parseSizes,
+  );
   if ("unreachable" in sizes) {
     warn(`Old backups on ${host.name} were not removed: ${sizes.unreachable}`);
     return [];

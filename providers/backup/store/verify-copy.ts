@@ -6,7 +6,7 @@ import type { BackupPlace } from "../../formats/backup-names.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import type { ArrivedFile } from "./receive.ts";
+import type { ReceivedFile } from "./receive.ts";
 
 /**
  * Gives the host's copy its final name when it has the same bytes as ours. Both are read back from disk, at the same
@@ -14,7 +14,7 @@ import type { ArrivedFile } from "./receive.ts";
  * @returns the sha256 of both
  * @throws RemoteError when they are not the same bytes
  */
-export async function sealOnHost(host: RemoteHost, arrival: ArrivedFile, place: BackupPlace): Promise<string> {
+export async function sealOnHost(host: RemoteHost, arrival: ReceivedFile, place: BackupPlace): Promise<string> {
   const what = `verifying ${place.path}`;
   // at least 100 MB/s for the hash, and never less than two minutes
   const deadline = Math.max(120, Math.ceil(arrival.bytes / 1e8));
@@ -35,7 +35,7 @@ export async function sealOnHost(host: RemoteHost, arrival: ArrivedFile, place: 
 /** What the state and the manifest keep of a backup that has its final names. */
 export const storedBackup = (
   place: BackupPlace,
-  { archive, stored, bytes }: Omit<ArrivedFile, "sha256">,
+  { archive, stored, bytes }: Omit<ReceivedFile, "sha256">,
   sha256: string,
 ): StoredFile & { path: string } => ({
   path: place.path,

@@ -5,12 +5,12 @@ import { isManifestDisabled } from "../../cluster/master/facts.ts";
 import { controllersPod } from "../../cluster/paths.ts";
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
 import { leavesAs, returningHosts } from "../../engine/model/change-hosts.ts";
-import { type Judgement, type PreflightCheck, joinJudgements } from "../../engine/model/check-result.ts";
+import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../../engine/model/check-result.ts";
 import type { Dependents, Loss } from "../../engine/model/dependent.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
-import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
+import { type Change, type World, cannotBeDrained } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -23,8 +23,8 @@ export const resumedRetirements = (stored: Ledger): string[] =>
     operation.direction === "out" && isUnfinished(operation) ? [name] : [],
   );
 
-export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<Judgement> =>
-  joinJudgements(hostsToCheck(change).map((name) => judgeHost(name, world, change, resumed.includes(name))));
+export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<PreflightResult> =>
+  mergeCheckResults(hostsToCheck(change).map((name) => judgeHost(name, world, change, resumed.includes(name))));
 
 /**
  * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
@@ -53,9 +53,9 @@ const formatDependents = (name: string, { found, unchecked }: Dependents): strin
     escapeControls(line),
   );
 
-function judgeHost(name: string, world: World, change: Change, isResumed: boolean): Partial<Judgement> {
+function judgeHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
   const { found, unchecked } = findDependents(name, world, change);
-  const isGone = isBeyondDraining(name, world, change);
+  const isGone = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // a node can wait half-drained, and the drain itself would take the last router down
   const stopsBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
@@ -99,7 +99,7 @@ function hasRetirementBegun(name: string, world: World, change: Change, isResume
 
 /** Reports the egress IPs that a returning master does not get back. */
 export const checkReturningEgress: PreflightCheck = (world, change) =>
-  joinJudgements(
+  mergeCheckResults(
     Object.entries(returningHosts(change)).map(([name, master]) => {
       if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
       if ("unknown" in world.egress) {

@@ -1,12 +1,12 @@
 /** Collects the facts about what depends on the hosts that are being retired. */
-import { type LookAccess, masterToQuery } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, masterToQuery } from "../../engine/lifecycle/fact-access.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { ifKnown } from "../../formats/facts.ts";
 import { hostsToCheck } from "./dependents.ts";
 
 /** `world.storage`, and `world.room` even if no pod is evicted: any pod may mount a volume from a leaving host. */
 export async function collectStorage(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
   collect: CollectFacts,

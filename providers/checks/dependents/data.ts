@@ -1,7 +1,7 @@
 /** The data that a host serves or stores. A drain moves none of it. */
 import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
 import { serverMatcher } from "./server-names.ts";
-import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { PersistentVolume, RemoteSources } from "../../cluster/api/volumes.ts";
@@ -13,7 +13,7 @@ import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { firstFew, hasPodEnded, namespacedName } from "../../actions/drain/dry-run.ts";
 
 export function findStoredData(name: string, world: World, change: Change): Dependents {
@@ -50,7 +50,7 @@ const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" 
 const listVolumes = (kind: string, names: readonly string[]): string =>
   names.length === 1 ? `the ${kind} volume ${names.join()}` : `${names.length} ${kind} volumes: ${firstFew(names)}`;
 
-const podsOf = ({ room }: World): readonly RoomPod[] => ifKnown(room)?.pods ?? [];
+const podsOf = ({ room }: World): readonly CapacityPod[] => ifKnown(room)?.pods ?? [];
 
 /** Volumes that are mounted over the network from this host. */
 export function findServedVolumes(
@@ -159,9 +159,9 @@ function findStorageServers(name: string, world: World, change: Change): Depende
 const storageGroups = ["nfs", "glusterfs", "glusterfs_registry"];
 
 function findStorageGroups(name: string, { inventory }: World, change: Change): Dependent[] {
-  const all = unlessRefused(() => ifReachable(inventory)?.texts.read());
+  const all = undefinedIfRefused(() => ifReachable(inventory)?.texts.read());
   const isIn = (group: string): boolean =>
     all?.resolved.groups.has(group) === true &&
-    unlessRefused(() => hostsInGroupOrder(all, group, [identityOf(name, change)]).length) === 1;
+    undefinedIfRefused(() => hostsInGroupOrder(all, group, [identityOf(name, change)]).length) === 1;
   return storageGroups.filter(isIn).map((group) => ({ relation: `is in the inventory's group [${group}]` }));
 }

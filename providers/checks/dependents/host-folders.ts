@@ -1,6 +1,6 @@
 /** Data in a host's own folders: `local` and `hostPath` volumes, and the `hostPath` mounts of workloads. */
 import { staysOnNode } from "../../actions/drain/dry-run.ts";
-import type { RoomNode, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { type HostPath, type PersistentVolume, meetsNodeTerms } from "../../cluster/api/volumes.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -15,14 +15,14 @@ const mayHoldData = ({ path, type }: HostPath): boolean =>
   !systemPath.test(path) && !/\.sock(?:et)?$/.test(path) && !["Socket", "CharDevice", "BlockDevice"].includes(type);
 
 /** The folders on its host in which a workload keeps data. Static pods and DaemonSets belong to the host. */
-export const dataPathsOf = (pod: RoomPod): string[] =>
+export const dataPathsOf = (pod: CapacityPod): string[] =>
   staysOnNode(pod) ? [] : [...new Set(pod.volumes.writablePaths.filter(mayHoldData).map(({ path }) => path))];
 
 /** A `local` volume may be a whole disk, with a path under /dev. */
 const isOnSomeHost = ({ onHost }: PersistentVolume): boolean =>
   onHost !== undefined && (onHost.kind === "local" || mayHoldData(onHost));
 
-type LabelledNode = Pick<RoomNode, "name" | "labels">;
+type LabelledNode = Pick<CapacityNode, "name" | "labels">;
 
 /** From the cluster's own facts, which are there even if the pods could not be listed. */
 function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {

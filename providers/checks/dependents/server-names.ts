@@ -1,6 +1,6 @@
 /** Whether the server of a volume is a given host, by any of its names or addresses. */
 import type { ServerAddresses } from "../../cluster/api/storage.ts";
-import { logInsOf } from "../../engine/model/change-hosts.ts";
+import { loginsOf } from "../../engine/model/change-hosts.ts";
 import { isDistinctive } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -19,7 +19,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
   return [
     name,
     ...identityOf(name, change).addresses,
-    logInsOf(change)[name]?.sshAddress ?? "",
+    loginsOf(change)[name]?.sshAddress ?? "",
     ...(node?.addresses ?? []),
     hostname,
     fullName,

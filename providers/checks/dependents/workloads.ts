@@ -1,14 +1,20 @@
 /** Workloads that stop for good with a host: the last pod of a router or the registry, and pods that cannot move. */
-import { isRouterOrRegistryPod, isRouterPod, rehearseRoom, workloadNameOf } from "../../actions/drain/capacity.ts";
+import {
+  isRouterOrRegistryPod,
+  isRouterPod,
+  simulateRescheduling,
+  workloadNameOf,
+} from "../../actions/drain/capacity.ts";
 import { namespacedName, staysOnNode } from "../../actions/drain/dry-run.ts";
-import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { Dependent, Dependents } from "../../engine/model/dependent.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown } from "../../formats/facts.ts";
 
-const workloadOf = (pod: RoomPod): string => namespacedName({ namespace: pod.namespace, name: workloadNameOf(pod) });
+const workloadOf = (pod: CapacityPod): string =>
+  namespacedName({ namespace: pod.namespace, name: workloadNameOf(pod) });
 
 export function findTiedWorkloads(name: string, { room }: World, change: Change): Partial<Dependents> {
   const facts = ifKnown(room);
@@ -24,7 +30,7 @@ export function findTiedWorkloads(name: string, { room }: World, change: Change)
   };
 }
 
-function pinnedWorkload(pod: RoomPod): Dependent {
+function pinnedWorkload(pod: CapacityPod): Dependent {
   const remedy = `remove or change nodeName in the template of ${workloadOf(pod)}`;
   return {
     relation: `runs ${namespacedName(pod)}, which cannot move: its template has nodeName ${pod.node}`,
@@ -34,13 +40,13 @@ function pinnedWorkload(pod: RoomPod): Dependent {
 }
 
 /** Empty if a pod of the same router or registry is ready on a remaining host, or can be scheduled on one. */
-function lastProvider(pod: RoomPod, facts: RoomFacts, change: Change): Dependent[] {
-  const { moving, unplaced } = rehearseRoom(facts, change);
+function lastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
+  const { moving, unplaced } = simulateRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);
-  const isPeer = (other: RoomPod): boolean =>
+  const isPeer = (other: CapacityPod): boolean =>
     other.namespace === pod.namespace && workloadOf(other) === workloadOf(pod);
   // a remaining pod that is not ready does not replace one that is
-  const stays = (other: RoomPod): boolean =>
+  const stays = (other: CapacityPod): boolean =>
     (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);
   const stuck = unplaced.filter((other) => isPeer(other.pod));
   if (facts.pods.some((other) => stays(other) && isPeer(other)) || moving.filter(isPeer).length > stuck.length)

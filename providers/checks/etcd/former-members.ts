@@ -10,7 +10,7 @@ import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type UndeclaredHost, contradictions, sightingsInWords } from "../list-of-masters/undeclared/hosts.ts";
 import {
   firstAddressOf,
@@ -64,7 +64,7 @@ function areAllMembersListed(world: World, change: Change): boolean {
   const members = Object.keys(hostsOfStayingMembers(change)).map((name) => identityOf(name, change));
   return stayingMasters(change).every((master) => {
     const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
-    const listed = (unlessRefused(() => clientUrls(text)) ?? []).map((url) => hostAndPort(url)?.host ?? "");
+    const listed = (undefinedIfRefused(() => clientUrls(text)) ?? []).map((url) => hostAndPort(url)?.host ?? "");
     return members.every((member) => listed.some((host) => isAddressOf(member, host)));
   });
 }

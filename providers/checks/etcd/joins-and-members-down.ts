@@ -3,7 +3,7 @@ import { objectionsOfHost, objectionsOfMembers } from "../../actions/etcd/join-r
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { membersDown, rejoiningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
-import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { type World, memberDownRisk } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -12,7 +12,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 export const checkJoins: PreflightCheck = (world, change) => {
   const members = stayingEtcd(world, change)?.etcd.members;
   if (rejoiningMasters(change).length === 0 || members === undefined) return {};
-  const memberOf = (host: string) => membersFitting(host, change, members)[0];
+  const memberOf = (host: string) => matchingMembers(host, change, members)[0];
   const missing = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
   const hosts = rejoiningMasters(change).flatMap((host) => [...objectionsOfHost(host, world, change)]);
   // other checks report what is wrong with the members that stay

@@ -6,7 +6,7 @@
  * - what an earlier run began goes on until its end is recorded, or the cluster shows it done
  */
 import { hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
-import { type Situation, settleOperation } from "../../engine/ledger/decision.ts";
+import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
 import {
   type Ledger,
   type Operation,
@@ -14,7 +14,7 @@ import {
   fieldOf,
   isUnfinished,
   linesIn,
-  mustStartNothing,
+  forbidsStarts,
   operationsOn,
   removalsOn,
 } from "../../engine/ledger/ledger.ts";
@@ -30,7 +30,7 @@ import {
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
-import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { clusterPlans, isLeftInCluster } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
@@ -39,7 +39,7 @@ import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { type ClusterHosts, addressesOf, asMembers, hasRole } from "../../formats/roles.ts";
 import { isAddress, mastersWithoutEtcd } from "../../formats/settings.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { formerMembers } from "./former-members.ts";
 
 /**
@@ -47,7 +47,7 @@ import { formerMembers } from "./former-members.ts";
  * @param retiring the masters that may leave in this run
  */
 export function decideMembers(
-  situation: Situation,
+  situation: DecisionInput,
   masters: Operations<"master">,
   retiring: ClusterHosts,
 ): Operations<"etcd"> {
@@ -85,7 +85,7 @@ export function decideMembers(
 
 /** A master that comes back with `etcd: false` counts as one whose member was removed, so that it can rejoin later. */
 const returnsWithoutMember = (
-  { ledger, world, change, newId }: Situation,
+  { ledger, world, change, newId }: DecisionInput,
   kept: Operations<"etcd">,
 ): Operations<"etcd"> =>
   mapValues(returningHosts(change), ({ address }, name): Operation<"etcd"> | undefined => {
@@ -99,7 +99,7 @@ const returnsWithoutMember = (
 
 /** The removals that are open in this run. @param kept the earlier operations that still count */
 function decideMemberRemovals(
-  situation: Situation,
+  situation: DecisionInput,
   kept: Operations<"etcd">,
   retiring: ClusterHosts,
 ): Operations<"etcd"> {
@@ -138,22 +138,22 @@ function decideMemberRemovals(
   });
 }
 
-function decideRejoin(name: string, address: string, situation: Situation): Operation<"etcd"> {
+function decideRejoin(name: string, address: string, situation: DecisionInput): Operation<"etcd"> {
   const { ledger, world, change, newId } = situation;
   const last = ledger.hosts[name]?.operations?.etcd;
   const joining = withRejoining(change, [name]);
   /** Doubt counts as yes. */
   const isDue = (counts: (step: Step) => boolean): boolean =>
     [...clusterPlans(change), change.planners.inventoryReturn].some(
-      (plan) => unlessRefused(() => plan(world, joining))?.some(counts) ?? true,
+      (plan) => undefinedIfRefused(() => plan(world, joining))?.some(counts) ?? true,
     );
   const rejoin: Operation<"etcd"> =
     last?.direction === "in"
       ? last
       : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
   // a disabled server may be an administrator's doing, unless a run of this rejoin was interrupted
-  const isInterrupted = rejoin === last && !mustStartNothing(rejoin);
-  if (mustStartNothing(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
+  const isInterrupted = rejoin === last && !forbidsStarts(rejoin);
+  if (forbidsStarts(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
     const isOver = rejoin.followUp === true && !situation.hasSilentHosts;
     const isMemberUp = !isDue((step) => step.do === "join-member");
     if (!isMemberUp || !isDue((step) => step.do !== "put-back"))
@@ -193,13 +193,13 @@ function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts
     const facts = ifReachable(world.hosts[name]);
     const hasEtcd =
       facts !== undefined && (runsEtcd(facts) || (hasEtcdManifest(facts) && !hasRole(earlier, name, "etcd")));
-    return hasEtcd || membersFitting(name, change, members).length > 0;
+    return hasEtcd || matchingMembers(name, change, members).length > 0;
   });
 }
 
 /** Another member in its place belongs to a host that was set up since. */
 function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
-  const members = membersFitting(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
+  const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isOwn = ({ id }: { readonly id: string }): boolean =>
     leavesAs(name, change, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
   return members.every(isOwn) && isLeftInCluster(world, change);

@@ -3,17 +3,17 @@ import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, refusalsFrom } from "../../engine/model/check-result.ts";
+import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { hostsOfMembers } from "../../engine/model/identity.ts";
-import { memberOfHost, membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { memberOfHost, matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { membersReported } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
@@ -36,13 +36,13 @@ export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
   return [
     new Refusal(
       "etcd-undeclared",
-      `no master runs a member of etcd${urls.length === 0 ? "" : `, and theirs is at ${escapeControls(firstOfList(urls, 7))}`}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
+      `no master runs a member of etcd${urls.length === 0 ? "" : `, and theirs is at ${escapeControls(truncatedList(urls, 7))}`}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
     ),
   ];
 }
 
 const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
-  (isReachable(facts) && unlessRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
+  (isReachable(facts) && undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
 
 export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 
@@ -58,7 +58,7 @@ export function* refuseIllMember(
   const { etcd, etcdSeen, files, readiness } = facts;
   const members = stayingEtcd(world, change)?.etcd.members;
   // other refusals cover an etcd that is down, and a member that never started
-  const isReported = members === undefined || membersFitting(name, change, members).some(({ started }) => !started);
+  const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const api =
     staysAs(name, change, "master") && !readiness.ready
       ? `; its API is not ready either (${readinessInWords(facts)})`
@@ -99,7 +99,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
   const list = view.etcd.members;
   const known = new Map(
     Object.keys(hosts).flatMap((name) =>
-      membersFitting(name, change, list).map((member) => [member.id, name] as const),
+      matchingMembers(name, change, list).map((member) => [member.id, name] as const),
     ),
   );
   const reported = membersReported(world, change, before);
@@ -119,7 +119,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
         { about: member.id },
       );
   for (const name of staying)
-    if (membersFitting(name, change, list).length === 0)
+    if (matchingMembers(name, change, list).length === 0)
       yield new Refusal(
         "member-missing",
         `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${ifNoMemberIsMeant(name, world, change)}`,
@@ -133,7 +133,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
         `${name} sees other etcd members than ${view.host} does: wait until the cluster agrees, and run this again`,
         { about: name },
       );
-  for (const name of Object.keys(hosts)) yield* refusalsFrom(() => memberOfHost(name, change, list));
+  for (const name of Object.keys(hosts)) yield* catchRefusals(() => memberOfHost(name, change, list));
 }
 
 /** One refusal for all silent members; unreachable hosts have their own. */
@@ -148,7 +148,7 @@ function refuseSilentEtcd(world: World, change: Change): Refusal[] {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
   });
-  const text = `no master that stays could say who the etcd members are, since no member answers there (${firstOfList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`;
+  const text = `no master that stays could say who the etcd members are, since no member answers there (${truncatedList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`;
   return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
 }
 
@@ -163,6 +163,6 @@ function ifNoMemberIsMeant(name: string, { hosts }: World, change: Change): stri
 /** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
   refusals: Object.keys(stayingAs(change, "etcd")).flatMap((name) =>
-    refusalsFrom(() => snapshotEndpoint(name, world, change)),
+    catchRefusals(() => snapshotEndpoint(name, world, change)),
   ),
 });

@@ -11,18 +11,18 @@ import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
-import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { asRepaired } from "../broken-hosts.ts";
 import { membersOfferedAsGone, membersReported } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
   const view = stayingEtcd(world, change);
   if (view === undefined) return {};
-  const observed = unlessRefused(() => observedMembers(world, change, view.etcd));
+  const observed = undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   if (observed === undefined) return {};
   const alarms = view.etcd.alarms.map(
     (alarm) =>
@@ -33,7 +33,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
       ),
   );
   const ifGone = refuseCountIfGone(observed, membersOfferedAsGone(world, change, before), change);
-  if (nobodyLeaves(change)) {
+  if (noHostLeaves(change)) {
     const notes = [toleranceInWords(quorumState(observed))];
     return { refusals: [...alarms, ...ifGone], notes, routine: notes };
   }

@@ -1,27 +1,27 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
 import { credentialsOf } from "../../cluster/credentials/table.ts";
-import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
+import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import { withRecordedEnds } from "../../engine/ledger/ends.ts";
 import { type Ledger, type Removal, fieldOf } from "../../engine/ledger/ledger.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns } from "../../engine/model/change-edits.ts";
-import { logInsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
-import { withSeenNames } from "../../engine/model/host-names.ts";
-import { differingMachine } from "../../engine/model/identity.ts";
+import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { withObservedNames } from "../../engine/model/host-names.ts";
+import { describeMachineChange } from "../../engine/model/identity.ts";
 import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { inChunks, ownValue } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findStoredData } from "../dependents/data.ts";
 import { objectionToDestroying, retiredAs } from "../destroying-credentials.ts";
 import { collectCleanupFacts } from "../hosts-file/collect.ts";
 import { findClusterUse, findRunHold } from "../hosts-file/due.ts";
-import { judgeEntries } from "../hosts-file/verdicts.ts";
+import { classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
@@ -57,10 +57,10 @@ export async function collectFollowUp(
   const basis = session.chain.basis(session.settings);
   const retiring = changeRetiring(names, stored.ledger, basis);
   // the session takes the SSH settings of deleted lines from the change
-  const wanted = withLogIns(changeOf(withNothingOpen(stored.ledger), basis), logInsOf(retiring));
+  const wanted = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiring));
   const { world: seen, change: atRest } = await session.look(wanted, undefined, ["allNodes"]);
   const ledger = withRecordedEnds(stored.ledger, seen, atRest);
-  const change = withSeenNames(seen, retiring);
+  const change = withObservedNames(seen, retiring);
   const world = { ...seen, ...(await collectStorage(session, seen, change, () => Promise.resolve({}))) };
   const check = { session, world, atRest, ledger, reports: stored.reports };
   const retirements = Object.entries(retiringOperations(ledger)).filter(([name]) => names.includes(name));
@@ -70,7 +70,7 @@ export async function collectFollowUp(
   const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
   const searches: ReferenceSearch[] = [];
   for (const some of inChunks(searched, hostsPerSearch)) searches.push(await searchReferences(some, check));
-  return { hosts, searches, awaitingRestart: unlessRefused(() => mastersAwaitingRestart(seen, atRest)) ?? [] };
+  return { hosts, searches, awaitingRestart: undefinedIfRefused(() => mastersAwaitingRestart(seen, atRest)) ?? [] };
 }
 
 async function checkFormerHost(name: string, removal: Removal, check: Check, change: Change): Promise<FormerHost> {
@@ -102,7 +102,7 @@ async function visit(name: string, { address }: Removal, check: Check, change: C
   }
   const machine = knownMachineIn(ledger.hosts[name]);
   if (machine !== undefined && answer.machineId !== machine)
-    return { is: "replaced", why: differingMachine(answer.machineId, machine) ?? "it has no machine id" };
+    return { is: "replaced", why: describeMachineChange(answer.machineId, machine) ?? "it has no machine id" };
   const as = retiredAs(name, change);
   const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, as));
   if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
@@ -118,7 +118,7 @@ async function visit(name: string, { address }: Removal, check: Check, change: C
 async function searchReferences(hosts: readonly FormerHost[], check: Check): Promise<ReferenceSearch> {
   const { session, atRest, ledger } = check;
   const names = hosts.map(({ name }) => name);
-  const change = withSeenNames(check.world, changeRetiring(names, ledger, { ...atRest, removals: [] }));
+  const change = withObservedNames(check.world, changeRetiring(names, ledger, { ...atRest, removals: [] }));
   const notVisited = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
   const declared = addressesOf(stayingHosts(change));
   const base: World = { ...check.world, hosts: { ...notVisited, ...check.world.hosts } };
@@ -142,7 +142,7 @@ async function searchReferences(hosts: readonly FormerHost[], check: Check): Pro
   return {
     findings,
     held: hostsCleanup.held,
-    hostsFiles: judgeEntries({ ...world, hostsCleanup }, change),
+    hostsFiles: classifyHostsEntries({ ...world, hostsCleanup }, change),
     unchecked: unsearchedPlaces(world),
   };
 }

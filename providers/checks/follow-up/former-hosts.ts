@@ -1,5 +1,5 @@
 /** The retired hosts of a ledger, and what the cluster shows about them. */
-import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
+import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import {
   type HostRecord,
   type Ledger,
@@ -30,7 +30,7 @@ export const retiringOperations = ({ hosts }: Ledger): Record<string, Removal> =
 /** The change in which these hosts leave again. It is for questions, and no run ever carries it out. */
 export function changeRetiring(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
   const ids = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
-  const reopened = updateOperations(withNothingOpen(ledger), ({ operation }) =>
+  const reopened = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
     ids.has(operation.id) ? { state: "open" } : undefined,
   );
   return withLeavingNodes(changeOf(reopened, basis));

@@ -3,7 +3,7 @@ import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-s
 import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ownCommand } from "../../formats/text/own-command.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost } from "./facts.ts";
 
@@ -46,7 +46,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, obje
   const toReview = found.filter(({ handling }) => handling === "review");
   const where = { retired: [name], on: [name] };
   const kinds = [...groupBy(toDestroy, ({ of }) => of.what)].map(
-    ([what, some]) => `${what}: ${firstOfList(some.map(pathOf), 2)}`,
+    ([what, some]) => `${what}: ${truncatedList(some.map(pathOf), 2)}`,
   );
   const destroy =
     objection === undefined

@@ -3,7 +3,7 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
 import type { Settings } from "../../formats/settings.ts";
-import { escapeControls, firstOfList, sh } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList, sh } from "../../formats/text/quote.ts";
 import { isLeftToPeople } from "../leftovers/findings.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost, ReferenceSearch } from "./facts.ts";
@@ -32,7 +32,7 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
 }
 
 const lineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
-  `${lines.length === 1 ? "line" : "lines"} ${firstOfList(lines.map(String), 5)}`;
+  `${lines.length === 1 ? "line" : "lines"} ${truncatedList(lines.map(String), 5)}`;
 
 function adviceAction(finding: Finding): FollowUpAction {
   const { leaving, on, what, lines, outcome } = finding;

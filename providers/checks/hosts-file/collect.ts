@@ -2,7 +2,7 @@
 import { collectStorage } from "../dependents/collect.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-files.ts";
-import { type LookAccess, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { filterKeys, inChunks, mapValues } from "../../formats/collections.ts";
@@ -20,7 +20,7 @@ const namesPerSearch = 50;
 
 /** `world.hostsCleanup`, if a cleanup is due. */
 export async function collectDueCleanup(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
   collect: CollectFacts,
@@ -44,7 +44,7 @@ export async function collectDueCleanup(
  * @param holds for each retired host, why its entries have to wait, as far as that is known already
  */
 export async function collectCleanupFacts(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
   holds: Readonly<Record<string, string | undefined>>,
@@ -90,7 +90,7 @@ const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention
 
 /** `world.hostsRestore`, if a master returns. There may be hundreds of nodes, so they are only read after a cleanup. */
 export async function collectRestorableFiles(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
 ): Promise<Partial<World>> {

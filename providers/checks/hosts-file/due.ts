@@ -11,7 +11,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** The change in which the hosts with entries leave again, so that their names and addresses can be looked up. */
 export function withUncleanedLeaving(change: Change): Change {
@@ -31,7 +31,7 @@ export function hostsDueForCleanup(world: World, change: Change): string[] {
 /** Why no entry may be deleted in this run. A running API resolves the etcd members that it read at its start. */
 export function findRunHold(world: World, change: Change): string | undefined {
   if (hasOperation(change, "return")) return "a master is returning";
-  const awaiting = unlessRefused(() => mastersAwaitingRestart(world, change));
+  const awaiting = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
   return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
 }
 

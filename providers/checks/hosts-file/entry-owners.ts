@@ -1,5 +1,5 @@
 /** Finds the host that an entry of /etc/hosts belongs to. */
-import { addressInChange, logInsOf } from "../../engine/model/change-hosts.ts";
+import { addressInChange, loginsOf } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
@@ -19,7 +19,7 @@ export function entryOwners({ cluster }: World, change: Change): (entry: HostsEn
   };
   for (const name of Object.keys(change.hosts))
     if (addressInChange(name, change) !== undefined)
-      claim(name, [name, ...identityOf(name, change).addresses, logInsOf(change)[name]?.sshAddress]);
+      claim(name, [name, ...identityOf(name, change).addresses, loginsOf(change)[name]?.sshAddress]);
   for (const name of Object.keys(change.settings.loadBalancers)) claim(name, [name]);
   for (const { name, called, address, addresses = [] } of ifReachable(cluster)?.nodes ?? [])
     claim(name, [name, called, address, ...addresses]);

@@ -5,21 +5,21 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { shortNames } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { findRestorations, judgeEntries } from "./verdicts.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 
 type Reasons = readonly (readonly [name: string, reason: string])[];
 
 /** One sentence for each reason, with all the hosts that it applies to. */
 const byReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].map(([reason, some]) =>
-    sentence(firstOfList(shortNames([...new Set(some.map(([name]) => name))]), 3), escapeControls(reason)),
+    sentence(truncatedList(shortNames([...new Set(some.map(([name]) => name))]), 3), escapeControls(reason)),
   );
 
 function cleanupNotes(world: World, change: Change): string[] {
   const { held = {}, files = {} } = world.hostsCleanup ?? {};
   const silent = Object.entries(files).flatMap(([host, facts]): Reasons => (isReachable(facts) ? [] : [[host, ""]]));
-  const kept = Object.entries(judgeEntries(world, change)).flatMap(([host, { verdicts }]) =>
+  const kept = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
     verdicts.flatMap((verdict): Reasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
   );
   return [

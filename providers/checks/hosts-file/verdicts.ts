@@ -45,7 +45,7 @@ export function namePatterns(name: string, change: Change): HostPatterns {
 }
 
 /** By declared host that answered. */
-export function judgeEntries(world: World, change: Change): Record<string, FileVerdicts> {
+export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
   const all = withUncleanedLeaving(change);

@@ -12,7 +12,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { bracketed, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { bracketIpv6, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
 
 /** A master that stays, and what its configuration says of the API's names. */
@@ -62,7 +62,7 @@ function ownUrl(master: ApiServer | undefined): string | undefined {
   const hostname = [facts.identity.fullName, facts.identity.hostname, name].find(
     (candidate) => candidate && isShown(candidate, master),
   );
-  return hostname && `https://${bracketed(hostname)}:${facts.apiPort}`;
+  return hostname && `https://${bracketIpv6(hostname)}:${facts.apiPort}`;
 }
 
 const hostIn = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
@@ -77,11 +77,11 @@ const usedUrls = (name: string, { leftovers }: World): string[] => {
 
 const declaredUrls = ({ balancers }: World, { settings }: Change): string[] =>
   Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
-    if (entry.kind !== "haproxy") return [`https://${bracketed(name)}:${entry.apiPort}`];
+    if (entry.kind !== "haproxy") return [`https://${bracketIpv6(name)}:${entry.apiPort}`];
     const facts = balancers[name];
     const api = `https://${apiThroughBalancer(entry, isReachable(facts) ? facts : undefined)}`;
     const port = URL.canParse(api) ? new URL(api).port : "";
-    return [api, `https://${bracketed(name)}:${port === "" ? usualApiPort : port}`];
+    return [api, `https://${bracketIpv6(name)}:${port === "" ? usualApiPort : port}`];
   });
 
 const namesOf = (name: string, change: Change): string[] =>

@@ -1,6 +1,6 @@
 /** Asks every host that can be reached, and the cluster, who still names the hosts that leave. Reads only. */
 import type { HostLeftovers, Leftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
-import { type LookAccess, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
@@ -10,7 +10,7 @@ import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 
 /** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
-export function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export function collectLeftovers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   // a node asks the control plane, and nothing of another node
   const isForNodes = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
   const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
@@ -19,7 +19,7 @@ export function lookForLeftovers(session: LookAccess, world: World, change: Chan
 
 /** @param staying the hosts whose files are searched */
 export async function searchForLeftovers(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
   staying: HostAddresses,
@@ -47,7 +47,7 @@ function earlierSearch(
 
 /** Through a master that stays and answers; a second one is asked when the first cannot tell all. */
 async function askCluster(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
   retiring: readonly SearchedHost[],

@@ -20,7 +20,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
-import { deletableLines, judgeEntries } from "../hosts-file/verdicts.ts";
+import { deletableLines, classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { apiUrls } from "./api-url.ts";
 
 /** Everything that still names a host that leaves; empty when nobody looked for leftovers. */
@@ -29,7 +29,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   if (leftovers === undefined) return [];
   const words = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
   const plans = planRemovals(world, change);
-  const cleanup = judgeEntries(world, change);
+  const cleanup = classifyHostsEntries(world, change);
   const api = apiUrls(world, change);
   const unit = nodeServiceOf(world);
   const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {

@@ -3,7 +3,7 @@ import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts
 import type { World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 
 /** The hosts, files and objects that could not be searched; one line each. */
 export function unsearchedPlaces(world: World): string[] {
@@ -13,7 +13,7 @@ export function unsearchedPlaces(world: World): string[] {
     isReachable(facts)
       ? [
           ...(facts.cut === "" ? [] : [`${name}, of which only a part was told (${facts.cut})`]),
-          ...(facts.unread.length === 0 ? [] : [`${name}: ${firstOfList(facts.unread, 3)}`]),
+          ...(facts.unread.length === 0 ? [] : [`${name}: ${truncatedList(facts.unread, 3)}`]),
         ]
       : [`${name} (${facts.unreachable})`],
   );
@@ -39,14 +39,14 @@ export function findingsInWords(some: readonly Finding[], say: (outcome: Finding
   const groups = new Map<string, { what: string; on: string[]; say: string }>();
   for (const finding of mergeByPlace(some, say)) {
     const what =
-      finding.lines.length === 0 ? finding.what : `${finding.what}:${firstOfList(finding.lines.map(String), 5)}`;
+      finding.lines.length === 0 ? finding.what : `${finding.what}:${truncatedList(finding.lines.map(String), 5)}`;
     const key = `${what}\0${say(finding.outcome)}`;
     const group = groups.get(key) ?? { what, on: [], say: say(finding.outcome) };
     groups.set(key, { ...group, on: [...group.on, finding.on] });
   }
   const sentences = [...groups.values()].map(
     ({ what, on, say }) =>
-      `${what}${on[0] === "the cluster" ? "" : ` on ${firstOfList(on, 6)}`}${say === "" ? "" : `: ${say}`}`,
+      `${what}${on[0] === "the cluster" ? "" : ` on ${truncatedList(on, 6)}`}${say === "" ? "" : `: ${say}`}`,
   );
   return sentences.length <= mostNamed
     ? sentences

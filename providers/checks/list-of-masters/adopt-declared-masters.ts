@@ -9,7 +9,7 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
-import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
@@ -18,7 +18,7 @@ import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 
 /** Only new masters are checked; later drift is reported by the resources. */
@@ -36,7 +36,7 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
     refusals: fresh.flatMap((name) => [...refuseIncomplete(name, world, change)]),
     passing: clusterGone,
     // a retirement puts the counts right
-    notes: nobodyLeaves(change)
+    notes: noHostLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
     left: [...(before === undefined ? [] : fresh.flatMap((name) => missingFlannel(name, world, change))), ...unlisted],
@@ -80,17 +80,19 @@ function missingFlannel(name: string, { hosts }: World, change: Change): string[
 function missingFromEtcdGroup(name: string, world: World, change: Change): string[] {
   const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
-  const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
+  const listed = undefinedIfRefused(() =>
+    hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]),
+  );
   const isManual =
-    listed?.length === 0 && unlessRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
+    listed?.length === 0 && undefinedIfRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
   return isManual ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {
   const config = ifReachable(world.hosts[name])?.files.masterConfig;
   if (config === undefined) return;
-  const count = unlessRefused(() => masterCountOf(config.text));
-  const urls = unlessRefused(() => clientUrls(config.text))?.length;
+  const count = undefinedIfRefused(() => masterCountOf(config.text));
+  const urls = undefinedIfRefused(() => clientUrls(config.text))?.length;
   const expected = stayingMasters(change).length;
   const members = Object.keys(hostsOfStayingMembers(change)).length;
   if (count !== undefined && count !== expected)

@@ -3,7 +3,7 @@ import { type Ledger, type Removal, removalsOn } from "../../engine/ledger/ledge
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
-import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { retiredWhen } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
@@ -69,7 +69,7 @@ function refuseOtherMaster(
 /** Judged by the etcd member if the host had one, since a Node may register itself again. */
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const view = stayingEtcd(world, change);
-  if (view === undefined || membersFitting(name, change, view.etcd.members).length > 0) return false;
+  if (view === undefined || matchingMembers(name, change, view.etcd.members).length > 0) return false;
   const { cluster } = world;
   return hadMember || (isReachable(cluster) && !cluster.nodes.some((node) => node.name === name));
 }

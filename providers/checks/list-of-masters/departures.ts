@@ -8,7 +8,7 @@
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod } from "../../cluster/paths.ts";
-import type { Situation } from "../../engine/ledger/decision.ts";
+import type { DecisionInput } from "../../engine/ledger/decision.ts";
 import {
   type Identity,
   type Operation,
@@ -26,22 +26,22 @@ import {
   hostNamesOf,
   leavingHostNames,
   leavingHosts,
-  logInsOf,
+  loginsOf,
   retiredMasters,
   stayingAs,
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
 import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
-import { differingMachine, identityOf } from "../../engine/model/identity.ts";
-import type { Change, Foothold, World } from "../../engine/model/world.ts";
+import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
+import type { Change, RemainingReference, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type IdentityKind, identityOfRetiring } from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
@@ -53,7 +53,7 @@ export interface Retirements {
   /** The masters that were judged: deleted lines, and begun retirements that the cluster still shows. */
   readonly candidates: ClusterHosts;
   /** @see Decision.named */
-  readonly named: Readonly<Record<string, readonly Foothold[]>>;
+  readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
   /** @see Decision.over */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
@@ -61,12 +61,12 @@ export interface Retirements {
 
 type DepartureVerdict =
   | { readonly is: "leaving" }
-  | { readonly is: "named"; readonly at: readonly Foothold[] }
+  | { readonly is: "named"; readonly at: readonly RemainingReference[] }
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
 /** @param survey has the begun retirements as leaving only if the cluster still lists their hosts */
-export function decideRetirements(situation: Situation, survey: Change): Retirements {
+export function decideRetirements(situation: DecisionInput, survey: Change): Retirements {
   const { ledger, world, isFirstRun } = situation;
   const { settings } = survey;
   const begun = begunRetirements(ledger, settings);
@@ -78,7 +78,7 @@ export function decideRetirements(situation: Situation, survey: Change): Retirem
     ...addressesOf(candidates),
   });
   const names = { ...hostNamesOf(survey), ...hostNamesOf(situation.change) };
-  const change = withLogIns(withHostNames(retiring, names), logInsOf(survey));
+  const change = withLogIns(withHostNames(retiring, names), loginsOf(survey));
   const verdicts = mapValues(candidates, (_host, name) => judgeDeparture(name, { ...situation, change }));
   const retirements = mapValues({ ...unfinished, ...found }, (address, name): Operation<"master"> | undefined => {
     const last = ledger.hosts[name]?.operations?.master;
@@ -98,7 +98,7 @@ export function decideRetirements(situation: Situation, survey: Change): Retirem
   };
 }
 
-function newRetirement(name: string, address: string, { ledger, world, change, newId }: Situation): Removal {
+function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Removal {
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
   // a return that is given up may not have put the labels and egress IPs back yet
@@ -129,7 +129,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
 export function refuseOldState(
   { candidates, named, over }: Retirements,
   nodes: HostAddresses,
-  { ledger, world }: Situation,
+  { ledger, world }: DecisionInput,
 ): Refusal[] {
   const before = linesIn(ledger, "master");
   const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
@@ -139,20 +139,20 @@ export function refuseOldState(
   return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
     const whole = Object.keys(hosts);
     if (gone.length === 0 || whole.length === 0) return [];
-    const lines = firstOfList(
+    const lines = truncatedList(
       whole.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
       10,
     );
     return new Refusal(
       "state-old",
-      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${firstOfList(whole, 10)} ${whole.length === 1 ? "is" : "are"} to go, or ` +
+      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(whole, 10)} ${whole.length === 1 ? "is" : "are"} to go, or ` +
         `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
       { about: list },
     );
   });
 }
 
-function judgeDeparture(name: string, { ledger, world, change }: Situation): DepartureVerdict {
+function judgeDeparture(name: string, { ledger, world, change }: DecisionInput): DepartureVerdict {
   const address = leavingHosts(change)[name]?.address ?? name;
   const known = identityOfRetiring(name, ledger, world);
   const before = linesIn(ledger, "master");
@@ -203,7 +203,7 @@ const isInMemberLists = (name: string, world: World, change: Change): boolean =>
   return change.removals.some(
     ({ foothold, plan }) =>
       foothold === undefined &&
-      unlessRefused(() =>
+      undefinedIfRefused(() =>
         plan(world, withRejoining(withLeaving(change, leaves), [])).some(({ takesOut = [] }) => takesOut.length > 0),
       ) !== false,
   );
@@ -228,7 +228,7 @@ function differenceFromLastUp(
 ): HostDifference | undefined {
   const isOwnMember = member !== undefined && members.includes(member);
   const answering = isReachable(host) && !isOwnMember ? host.identity.machineId : "";
-  const other = differingMachine(node?.machine ?? answering, machine);
+  const other = describeMachineChange(node?.machine ?? answering, machine);
   const ids = [
     ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
     ...(member !== undefined && members.length > 0 && !isOwnMember
@@ -295,7 +295,7 @@ const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: str
     ? cluster.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address))
     : undefined);
 
-function footholdsOf(name: string, world: World, change: Change): Foothold[] {
+function footholdsOf(name: string, world: World, change: Change): RemainingReference[] {
   const identity = identityOf(name, change);
   const words = new Set([name, ...identity.addresses].map(canonicalAddress));
   const isServer = undeclaredSightings(world, change, stayingAs(change, "master")).some(
@@ -303,7 +303,7 @@ function footholdsOf(name: string, world: World, change: Change): Foothold[] {
       sighting.place === "server" &&
       [sighting.name, sighting.address].some((word) => word !== undefined && words.has(word)),
   );
-  const isGroup = unlessRefused(() => {
+  const isGroup = undefinedIfRefused(() => {
     if (!isReachable(world.inventory)) return false;
     const all = world.inventory.texts.read();
     const names = namesInInventory(all, identity);

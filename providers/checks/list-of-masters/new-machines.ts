@@ -3,14 +3,14 @@ import { etcdRefusals } from "../../actions/etcd/health.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
-import { type Judgement, joinJudgements } from "../../engine/model/check-result.ts";
+import { type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
-import { archiveDue, losingMember, lostMemberOf } from "../../engine/model/returns.ts";
+import { pendingArchive, losingMember, lostMemberOf } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 import { changedRiskOf } from "../host-identities.ts";
@@ -71,11 +71,11 @@ function refuseOtherName(name: string, world: World, change: Change): Refusal[] 
 }
 
 /** What the machine lacks, whether the old one is really dead, and whether its member may go. */
-export function judgeNewMachine(name: string, world: World, change: Change): Partial<Judgement> {
+export function judgeNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
   // other checks report what is wrong with the members that stay
   const isJudged = lostMemberOf(name, world, change) !== undefined && brokenHosts(world, change).etcd.size === 0;
   const member = { refusals: isJudged ? etcdRefusals(world, losingMember(name, change)) : [] };
-  const archive = archiveDue(name, world);
+  const archive = pendingArchive(name, world);
   if (archive === undefined) return member;
   const { packages, images, withoutDigest = [], otherPackages } = archive.lacks;
   const lacking = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
@@ -88,7 +88,7 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
       : `. No other master knows a digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may have moved: prefer a copy of another master's image`;
   const alive = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
   const holdsAuthority = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
-  return joinJudgements([
+  return mergeCheckResults([
     member,
     {
       refusals: [
@@ -107,7 +107,7 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
         ...(otherPackages.length === 0
           ? []
           : [
-              `the old ${name} had ${countedNoun(otherPackages.length, "more package")}: ${firstOfList(otherPackages, 5)}; packages.txt of its archive lists all`,
+              `the old ${name} had ${pluralize(otherPackages.length, "more package")}: ${truncatedList(otherPackages, 5)}; packages.txt of its archive lists all`,
             ]),
       ],
     },

@@ -3,8 +3,8 @@ import { kubeletCertificatePaths } from "../../cluster/master/certificate-summar
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
-import type { Judgement } from "../../engine/model/check-result.ts";
-import { archiveDue } from "../../engine/model/returns.ts";
+import type { PreflightResult } from "../../engine/model/check-result.ts";
+import { pendingArchive } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifKnown } from "../../formats/facts.ts";
@@ -13,7 +13,12 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
 import { scaleUpInstead } from "./new-machines.ts";
 
-export function judgeAgainstPeers(name: string, facts: MasterFacts, world: World, change: Change): Partial<Judgement> {
+export function judgeAgainstPeers(
+  name: string,
+  facts: MasterFacts,
+  world: World,
+  change: Change,
+): Partial<PreflightResult> {
   const { profiles } = world;
   if (profiles === undefined) return {};
   // the API of a half-retired master may never have stopped, and then its return changes nothing for the others
@@ -31,7 +36,7 @@ export function judgeAgainstPeers(name: string, facts: MasterFacts, world: World
     return { refusals: [new Refusal("comparison-unanswered", `${text}: fix that first`, { about: name })] };
   }
   const differences = compareWithPeers(name, own, peers, facts.identity.time);
-  const isArchived = archiveDue(name, world) !== undefined;
+  const isArchived = pendingArchive(name, world) !== undefined;
   const refused = differences.filter(({ harmful }) => harmful && startsApi);
   return {
     refusals: refused.map((difference) => {

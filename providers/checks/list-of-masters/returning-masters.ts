@@ -5,11 +5,17 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, joinJudgements, refusalsFrom } from "../../engine/model/check-result.ts";
-import { differingMachine, identityOf } from "../../engine/model/identity.ts";
+import { type PreflightCheck, mergeCheckResults, catchRefusals } from "../../engine/model/check-result.ts";
+import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
-import { archiveDue, asJoining, ownMasterConfig, retiredWhen, withoutLostMember } from "../../engine/model/returns.ts";
+import {
+  pendingArchive,
+  asJoining,
+  ownMasterConfig,
+  retiredWhen,
+  withoutLostMember,
+} from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { differingSettings } from "../../formats/master-config.ts";
@@ -30,7 +36,7 @@ export function refuseOtherReturn(world: World, change: Change): Refusal[] {
       return new Refusal("return-unreachable", text, { about: name });
     }
     if (world.forReturn?.archives?.[name] !== undefined) return [];
-    const other = differingMachine(facts.identity.machineId, machine || undefined);
+    const other = describeMachineChange(facts.identity.machineId, machine || undefined);
     const text = `${who}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpInstead}`;
     return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
   });
@@ -57,7 +63,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
     };
     return [judgement, judgeAgainstPeers(name, facts, world, change), judgeNewMachine(name, world, change)];
   });
-  return joinJudgements([...hosts, { refusals: refusalsFrom(() => change.planners.masterReturn(world, change)) }]);
+  return mergeCheckResults([...hosts, { refusals: catchRefusals(() => change.planners.masterReturn(world, change)) }]);
 };
 
 interface ComparedHost {
@@ -106,7 +112,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
   for (const [image, other] of differingImages(facts, like))
     yield refusal(
       "return-outdated",
-      archiveDue(name, world) === undefined
+      pendingArchive(name, world) === undefined
         ? `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUpInstead}`
         : `its archive has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; ${scaleUpInstead}`,
     );

@@ -7,7 +7,7 @@
  */
 import { hasEtcdManifest, isEmptyMachine, isManifestDisabled } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
-import { type Situation, settleOperation } from "../../engine/ledger/decision.ts";
+import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
 import {
   type Identity,
   type Removal,
@@ -15,19 +15,19 @@ import {
   isReturn,
   isUnfinished,
   masterRoles,
-  mustStartNothing,
+  forbidsStarts,
 } from "../../engine/ledger/ledger.ts";
 import { withReturning } from "../../engine/model/change-edits.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
-import { differingMachine } from "../../engine/model/identity.ts";
+import { describeMachineChange } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { isOutOfPool } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { confirmedMachine } from "../host-identities.ts";
 import { lacksCompletion } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
@@ -35,24 +35,24 @@ import { hasLeftCluster } from "./changed-list.ts";
 type Returns = Readonly<Record<string, ReturnOperation>>;
 
 /** The returns that have work on the host itself. */
-export const decideReturns = (situation: Situation): Returns =>
+export const decideReturns = (situation: DecisionInput): Returns =>
   mapValues(situation.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = situation.ledger.hosts[name] ?? {};
     if (last?.direction === "out") return last.address === address ? reverse(name, last, situation) : undefined;
     if (!situation.isFirstRun && lines?.master !== address) return undefined;
-    const goesOn = isReturn(last) && isUnfinished(last) && !mustStartNothing(last) && !isLate(name, last, situation);
+    const goesOn = isReturn(last) && isUnfinished(last) && !forbidsStarts(last) && !isLate(name, last, situation);
     if (!goesOn) return replaceLostMachine(name, address, situation);
     const resumed = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), situation) } as const;
     return isEmpty(name, situation) ? onEmptyMachine(name, resumed, situation) : resumed;
   });
 
 /** The unfinished returns that have at most the lists and pools left to do. */
-export const decideLateReturns = (situation: Situation, early: Returns): Returns =>
+export const decideLateReturns = (situation: DecisionInput, early: Returns): Returns =>
   mapValues(situation.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = situation.ledger.hosts[name]?.operations?.master;
     if (name in early || !isReturn(last) || !isUnfinished(last)) return undefined;
     const isServing = ifReachable(situation.world.hosts[name])?.readiness.ready === true;
-    if (!mustStartNothing(last)) return { ...last, state: isServing ? "open" : "waiting" };
+    if (!forbidsStarts(last)) return { ...last, state: isServing ? "open" : "waiting" };
     const lacks = isMissingFromLists(name, situation);
     const isRestored = isLate(name, last, situation) && isServing && !isDisabledInPools(name, situation);
     if (isRestored && lacks) return { ...last, state: "open" };
@@ -62,16 +62,16 @@ export const decideLateReturns = (situation: Situation, early: Returns): Returns
   });
 
 /** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
-const isLate = (name: string, { left }: ReturnOperation, { world, change }: Situation): boolean =>
+const isLate = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
-function isEmpty(name: string, { world }: Situation): boolean {
+function isEmpty(name: string, { world }: DecisionInput): boolean {
   const facts = ifReachable(world.hosts[name]);
   return facts !== undefined && isEmptyMachine(facts);
 }
 
 /** A retired or half-retired master whose line is back. */
-function reverse(name: string, retirement: Removal, situation: Situation): ReturnOperation | undefined {
+function reverse(name: string, retirement: Removal, situation: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change } = situation;
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
@@ -92,7 +92,7 @@ function reverse(name: string, retirement: Removal, situation: Situation): Retur
   return isWhole || isReinstalled(name, identity, situation) ? undefined : operation;
 }
 
-function newReturn(name: string, address: string, hadMember: boolean, situation: Situation): ReturnOperation {
+function newReturn(name: string, address: string, hadMember: boolean, situation: DecisionInput): ReturnOperation {
   const { identity, operations } = situation.ledger.hosts[name] ?? {};
   return {
     id: situation.newId("master", name),
@@ -108,7 +108,7 @@ function newReturn(name: string, address: string, hadMember: boolean, situation:
 }
 
 /** A master that was never retired; undefined unless its machine is empty and acknowledged. */
-function replaceLostMachine(name: string, address: string, situation: Situation): ReturnOperation | undefined {
+function replaceLostMachine(name: string, address: string, situation: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change, isFirstRun } = situation;
   if (!isEmpty(name, situation) || confirmedMachine(name, world, change) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
@@ -129,13 +129,13 @@ function replaceLostMachine(name: string, address: string, situation: Situation)
 }
 
 /** It is the new machine's only once that one's id is acknowledged. Any member in its place has lost its data. */
-function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: Situation): ReturnOperation {
+function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, world, change).members;
   const machine = confirmedMachine(name, world, change) ?? operation.machine;
   return { ...operation, source: "archive", wasOut: true, machine, ...(lostMember !== undefined && { lostMember }) };
 }
 
-function rolesOf(name: string, hadMember: boolean, { world, change }: Situation): ReturnOperation["roles"] {
+function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionInput): ReturnOperation["roles"] {
   const facts = ifReachable(world.hosts[name]);
   const couldHave = hadMember || (facts !== undefined && hasEtcdManifest(facts));
   const needsMember =
@@ -144,16 +144,16 @@ function rolesOf(name: string, hadMember: boolean, { world, change }: Situation)
 }
 
 /** The cluster has it, but not as the member, Node and machine that were to leave. */
-function isReinstalled(name: string, was: Identity, { world, change }: Situation): boolean {
+function isReinstalled(name: string, was: Identity, { world, change }: DecisionInput): boolean {
   if (isTraceUnknown(world, change)) return false;
   const { members, node } = clusterTraceOf(name, world, change);
   if (members.length > 0) return !members.includes(was.member ?? "");
   const isOtherNode = was.node !== undefined && String(node?.created) !== was.node;
-  return isOtherNode || differingMachine(node?.machine ?? "", was.machine) !== undefined;
+  return isOtherNode || describeMachineChange(node?.machine ?? "", was.machine) !== undefined;
 }
 
 /** A master without a member was retired while it was dead, and its kubelet has made a new Node. No playbook ran. */
-function hasRegisteredAgain(name: string, was: Identity, situation: Situation): boolean {
+function hasRegisteredAgain(name: string, was: Identity, situation: DecisionInput): boolean {
   const { world, change } = situation;
   const facts = ifReachable(world.hosts[name]);
   if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
@@ -162,7 +162,7 @@ function hasRegisteredAgain(name: string, was: Identity, situation: Situation): 
 }
 
 /** Everything that a retirement stops on the host is running, and the host gets pods and traffic. */
-function isInService(name: string, situation: Situation): boolean {
+function isInService(name: string, situation: DecisionInput): boolean {
   const { world, change } = situation;
   const facts = ifReachable(world.hosts[name]);
   return (
@@ -175,16 +175,16 @@ function isInService(name: string, situation: Situation): boolean {
   );
 }
 
-export const isDisabledInPools = (name: string, { world, change }: Situation): boolean =>
+export const isDisabledInPools = (name: string, { world, change }: DecisionInput): boolean =>
   Object.keys(haproxiesIn(change.settings)).some(
-    (balancer) => unlessRefused(() => isOutOfPool(world, change, balancer, name)) === true,
+    (balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, name)) === true,
   );
 
 /** A pool, the inventory or a list on another host lacks the master. Doubt counts as yes. */
-export function isMissingFromLists(name: string, { world, change }: Situation): boolean {
+export function isMissingFromLists(name: string, { world, change }: DecisionInput): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
   return (
     lacksCompletion(name, world, change, isListEdit) ||
-    unlessRefused(() => change.planners.inventoryReturn(world, withReturning(change, {})))?.length !== 0
+    undefinedIfRefused(() => change.planners.inventoryReturn(world, withReturning(change, {})))?.length !== 0
   );
 }

@@ -1,7 +1,7 @@
 /** Masters that the cluster names and nobody declares. */
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../engine/model/change-hosts.ts";
-import type { Judgement, PreflightCheck } from "../../engine/model/check-result.ts";
+import type { PreflightResult, PreflightCheck } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
@@ -84,7 +84,7 @@ function judgeUnknownToState(
   world: World,
   change: Change,
   before: HostAddresses,
-): Required<Pick<Judgement, "refusals" | "notes">> {
+): Required<Pick<PreflightResult, "refusals" | "notes">> {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
   for (const undeclared of unknownMasters(world, change, before)) {

@@ -3,7 +3,7 @@ import { kubeletCertificatePaths } from "../../cluster/master/certificate-summar
 import { allConfiguredFiles, findConfiguredFiles } from "../../cluster/master/configured-files.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
-import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { returningMasters, stayingAs } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { ownMasterConfig } from "../../engine/model/returns.ts";
@@ -23,7 +23,7 @@ const comparedImages = (manifests: readonly string[]): string[] => [
 
 /** A master whose files are still to be restored gets the profile that it has afterwards. Never throws. */
 export function collectProfiles(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   masters: HostAddresses,
 ): Promise<Record<string, MasterProfile | Unknown>> {
@@ -47,7 +47,7 @@ export function collectProfiles(
 
 /** `world.profiles`, while a master is to return. */
 export async function collectReturnProfiles(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   change: Change,
   collect: CollectFacts,

@@ -3,7 +3,7 @@ import { type FileItemName, type ItemName, comparedItems } from "../../cluster/m
 import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 type Profiles = Readonly<Record<string, MasterProfile>>;
 
@@ -154,7 +154,7 @@ export function formatDifference(difference: MasterDifference, subject = differe
   const described = comparedItems[item];
   const harm = harmful && "harm" in described ? `, which can mean that ${described.harm}` : "";
   const verb = masters.length === 1 ? "differs" : "differ";
-  return `${subject} ${verb} from ${peers.join(", ")} in ${described.title} (${firstOfList(details, 3)})${harm}`;
+  return `${subject} ${verb} from ${peers.join(", ")} in ${described.title} (${truncatedList(details, 3)})${harm}`;
 }
 
 /** How to make the masters equal to their peers. */

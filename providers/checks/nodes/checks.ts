@@ -4,45 +4,45 @@ import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import {
-  type Judgement,
+  type PreflightResult,
   type PreflightCheck,
-  joinJudgements,
+  mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
 import { nodesCalledLike, ownNodeName } from "../../engine/model/foreign-machines.ts";
 import { hostsOfStayingMembers, nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import { identityAtBalancer, serversBesideNodes } from "../../engine/model/pools.ts";
-import { type Change, type World, isAcceptedGone, isBeyondDraining } from "../../engine/model/world.ts";
-import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { type Change, type World, isAcknowledgedGone, cannotBeDrained } from "../../engine/model/world.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { dispensablePools, judgeDispensablePools } from "../load-balancers.ts";
 
 /** Each must answer, and be able to end its pods; a member of etcd there is told. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
   const cluster = ifReachable(world.cluster);
   if (cluster === undefined || cluster.unknown.length > 0) return {};
-  const judgements = leavingNodeNames(change).map((name): Partial<Judgement> => {
+  const judgements = leavingNodeNames(change).map((name): Partial<PreflightResult> => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
     if (node === undefined) return judgeWithoutNode(name, world);
     const facts = world.hosts[name];
     if (!isReachable(facts)) return judgeSilentNode(name, facts?.unreachable ?? "it was not looked at", world, change);
     const moves = (cluster.pods[name] ?? []).some(isEvictable);
-    return joinJudgements([
+    return mergeCheckResults([
       moves && !node.ready ? refuseNotReady(name, facts) : {},
       judgeMemberThere(name, facts, change),
     ]);
   });
   const keeps = change.settings.credentials === "destroy" && judgements.length > 0;
   const kept = "no credential is destroyed on a node, since no archive holds them: the report has the commands";
-  return joinJudgements([...judgements, { notes: keeps ? [kept] : [] }]);
+  return mergeCheckResults([...judgements, { notes: keeps ? [kept] : [] }]);
 };
 
 /** Its Node was deleted, or has neither the name nor the address of its line. */
-function judgeWithoutNode(name: string, world: World): Partial<Judgement> {
+function judgeWithoutNode(name: string, world: World): Partial<PreflightResult> {
   const identity = ifReachable(world.hosts[name])?.identity;
   const [node] = identity ? nodesCalledLike(identity, world) : [];
   if (node === undefined)
@@ -53,25 +53,25 @@ function judgeWithoutNode(name: string, world: World): Partial<Judgement> {
   return { refusals: [new Refusal("node-name-unlearnt", text, { about: name })] };
 }
 
-function judgeSilentNode(name: string, why: string, world: World, change: Change): Partial<Judgement> {
+function judgeSilentNode(name: string, why: string, world: World, change: Change): Partial<PreflightResult> {
   const risk = `host-gone:${name}`;
-  if (isAcceptedGone(name, world, change))
+  if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
-        `${name} is gone (${escapeControls(why)}), as acknowledged: ${isBeyondDraining(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
+        `${name} is gone (${escapeControls(why)}), as acknowledged: ${cannotBeDrained(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
       ],
     };
   const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`${risk}\`; then nothing is switched off there, and it is drained only while its Node is Ready`;
   return { refusals: [new Refusal("leaving-unreachable", text, { about: name, risks: [risk] })] };
 }
 
-function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<Judgement> {
+function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
   const mend = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
   const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${mend}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
   return { passing: [new Refusal("node-service-stopped", text, { about: name })] };
 }
 
-function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Partial<Judgement> {
+function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {
   const isMember = name in hostsOfStayingMembers(change);
   if (isMember && facts.pods.includes(etcdPod.manifest)) {
     const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
@@ -91,7 +91,7 @@ function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Par
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   const dispensable = dispensablePools(world, change);
   const passing = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
-    const pools = isReachable(facts) ? (unlessRefused(() => serversBesideNodes(facts, change)) ?? []) : [];
+    const pools = isReachable(facts) ? (undefinedIfRefused(() => serversBesideNodes(facts, change)) ?? []) : [];
     return pools
       .filter(({ others }) => others.length === 0)
       .filter(({ section }) => !dispensable.some((pool) => pool.balancer === balancer && pool.section === section))
@@ -118,7 +118,7 @@ export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, chang
   if (hosts.length === 0) return {};
   return {
     left: [
-      `no declared haproxy has the router on ${hostsInBrief(hosts, change)}: take it out of DNS or your load balancer before this is run`,
+      `no declared haproxy has the router on ${formatHosts(hosts, change)}: take it out of DNS or your load balancer before this is run`,
     ],
   };
 };

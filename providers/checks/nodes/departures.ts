@@ -5,7 +5,7 @@
  * - a retirement is for one Node: another of the same name, or at the same address, ends it
  */
 import { uncordonCommand } from "../../cluster/commands.ts";
-import type { Situation } from "../../engine/ledger/decision.ts";
+import type { DecisionInput } from "../../engine/ledger/decision.ts";
 import {
   type NodeBinding,
   type Operation,
@@ -17,15 +17,15 @@ import {
 import { keepsBalancer } from "../../engine/model/change-hosts.ts";
 import { declaredEntries } from "../../engine/model/declared-hosts.ts";
 import { ownNodeName } from "../../engine/model/foreign-machines.ts";
-import { differingMachine, nodeNameOf } from "../../engine/model/identity.ts";
+import { describeMachineChange, nodeNameOf } from "../../engine/model/identity.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type NodeIndex, declaredNodesNow, nodeIdentity, nodeIndexOf } from "./known-nodes.ts";
 
 export interface NodeDecision {
@@ -47,7 +47,7 @@ type NodeVerdict =
   | { readonly is: "forgotten" | "superseded"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-export function decideNodes(situation: Situation): NodeDecision {
+export function decideNodes(situation: DecisionInput): NodeDecision {
   const { ledger, world, change, newId } = situation;
   const index = nodeIndexOf(world);
   const [before, earlier] = [fieldOf(ledger, "node"), operationsOn(ledger, "node")];
@@ -117,7 +117,7 @@ function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string
   );
   return [...groupBy(forgotten, ({ why }) => why)].map(([why, some]) => {
     const names = some.map(({ name }) => name);
-    return `not retired, only forgotten: ${firstOfList(names, 5)}, since ${why}`;
+    return `not retired, only forgotten: ${truncatedList(names, 5)}, since ${why}`;
   });
 }
 
@@ -140,7 +140,7 @@ function declaredWords(change: Change, known: NodeBindings): Map<string, { name:
 function judgeNode(
   name: string,
   was: NodeBinding,
-  { ledger, world }: Situation,
+  { ledger, world }: DecisionInput,
   index: NodeIndex | undefined,
 ): NodeVerdict {
   // its line was there at the last `up`
@@ -159,7 +159,7 @@ function judgeNode(
     return node === undefined ? { is: "superseded", why } : other(why);
   }
   if (node === undefined) {
-    const machine = differingMachine(ifReachable(world.hosts[name])?.identity.machineId ?? "", was.machine);
+    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", was.machine);
     const group = isNow ? otherRoleInInventory(name, was, world) : undefined;
     if (!isNow || (machine ?? group) === undefined) return { is: "out", node: was, isPresent: false };
     const why =
@@ -179,8 +179,8 @@ function judgeNode(
 function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
   const isIn = (group: string): boolean =>
     isReachable(inventory) &&
-    unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), group, [{ name, addresses: [address] }]))?.length ===
-      1;
+    undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, [{ name, addresses: [address] }]))
+      ?.length === 1;
   return isIn("nodes") ? undefined : ["lb", "nfs"].find(isIn);
 }
 

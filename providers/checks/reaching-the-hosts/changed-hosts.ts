@@ -10,7 +10,7 @@ import {
   returningHosts,
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
-import type { Judgement, PreflightCheck } from "../../engine/model/check-result.ts";
+import type { PreflightResult, PreflightCheck } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
@@ -31,7 +31,7 @@ const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
  * An address that now belongs to another machine is always refused. A replaced etcd member is refused for a removal
  * only. Both can be accepted for a staying host, never for a leaving one: its replacement would be retired instead.
  */
-export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
+export function checkChangedHosts(world: World, change: Change, memory: LastUp): PreflightResult {
   const { known, before } = memory;
   const current = Object.entries(currentIdentities(world, change)).filter(
     ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,

@@ -2,7 +2,7 @@
 import type { ClockDifference } from "../../cluster/host/facts.ts";
 import { allWithRole } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
-import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -16,7 +16,7 @@ export const mostClockDifference = 60;
 /** A refusal if a host leaves, otherwise a note. The uncertainty of a slow answer counts in the host's favour. */
 export const checkClocks: PreflightCheck = (world, change) => {
   const wrong = wrongClocks(world, change);
-  if (nobodyLeaves(change)) return { notes: wrong.map(({ text }) => text) };
+  if (noHostLeaves(change)) return { notes: wrong.map(({ text }) => text) };
   const remedy = "set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it";
   return { refusals: wrong.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })) };
 };

@@ -15,7 +15,7 @@ import { balancerWarning } from "../../engine/model/declared-hosts.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeftInCluster } from "../../engine/model/planner.ts";
-import { type Change, type World, isAcceptedGone } from "../../engine/model/world.ts";
+import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -90,7 +90,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   const notes: string[] = [];
   for (const name of retiringHosts(change)) {
     const facts = world.hosts[name];
-    if (facts === undefined || isReachable(facts) || isAcceptedGone(name, world, change)) continue;
+    if (facts === undefined || isReachable(facts) || isAcknowledgedGone(name, world, change)) continue;
     const why = facts.unreachable;
     if (isStillNamed(name, world, change, before)) {
       const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`;
@@ -116,7 +116,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
  * up to 40 s to notice that a machine is off.
  */
 function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
-  if (!isAcceptedGone(name, world, change)) return [];
+  if (!isAcknowledgedGone(name, world, change)) return [];
   const { node, serves } = clusterTraceOf(name, world, change);
   if (node?.ready !== true || !serves) return [];
   const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off${balancerWarning(name, change)}`;

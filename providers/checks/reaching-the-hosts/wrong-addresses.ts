@@ -4,7 +4,7 @@ import { hasHostName } from "../../cluster/host/facts.ts";
 import {
   allWithRole,
   leavingHosts,
-  logInsOf,
+  loginsOf,
   stayingAs,
   stayingHosts,
   staysAs,
@@ -39,7 +39,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
       (candidate) => candidate !== name && fits(candidate),
     );
     if (other === undefined) return [];
-    const at = logInsOf(change)[name]?.sshAddress ?? address;
+    const at = loginsOf(change)[name]?.sshAddress ?? address;
     return new Refusal(
       "addresses-mixed-up",
       `the host that answers for ${name} at ${at} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,

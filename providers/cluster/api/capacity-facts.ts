@@ -1,4 +1,4 @@
-/** Reads what `roomProbe` and `workloadProbe` print. */
+/** Reads what `capacityProbe` and `workloadProbe` print. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { controllerKinds } from "./capacity-probe.ts";
@@ -32,7 +32,7 @@ export interface Toleration extends Taint {
   readonly anyValue: boolean;
 }
 
-export interface RoomNode {
+export interface CapacityNode {
   readonly name: string;
   readonly labels: Labels;
   readonly taints: readonly Taint[];
@@ -41,7 +41,7 @@ export interface RoomNode {
   readonly takesPods: boolean;
 }
 
-export interface RoomPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller" | "mirror"> {
+export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller" | "mirror"> {
   /** Empty while it has none. */
   readonly node: string;
   readonly labels: Labels;
@@ -74,14 +74,14 @@ export interface ServiceSelector {
 }
 
 /** The answer of `workloadProbe` has pods only. */
-export interface RoomFacts {
-  readonly nodes: readonly RoomNode[];
-  readonly pods: readonly RoomPod[];
+export interface CapacityFacts {
+  readonly nodes: readonly CapacityNode[];
+  readonly pods: readonly CapacityPod[];
   readonly volumes: readonly PersistentVolume[];
   readonly services: readonly ServiceSelector[];
 }
 
-export function roomFacts(stdout: string): RoomFacts | Unknown {
+export function parseCapacityFacts(stdout: string): CapacityFacts | Unknown {
   const rows = readRows(stdout, "pods");
   if ("unknown" in rows) return rows;
   const nodeByController = new Map(rows("objects", parseControllerRow, controllerKinds));
@@ -93,7 +93,7 @@ export function roomFacts(stdout: string): RoomFacts | Unknown {
   };
 }
 
-const parseServiceRow = (row: URLSearchParams): RoomFacts["services"][number] => ({
+const parseServiceRow = (row: URLSearchParams): CapacityFacts["services"][number] => ({
   namespace: row.get("namespace") ?? "",
   selector: labelsOf(row, "select"),
 });
@@ -113,7 +113,7 @@ const labelsOf = (row: URLSearchParams, name: string): Labels =>
 const hasCondition = (row: URLSearchParams, start: string): boolean =>
   row.getAll("is").some((condition) => condition.startsWith(start));
 
-function parseNodeRow(row: URLSearchParams): RoomNode {
+function parseNodeRow(row: URLSearchParams): CapacityNode {
   const [cpu, memory, pods] = fieldWords(row, "offer")[0] ?? [];
   return {
     name: row.get("name") ?? "",
@@ -124,7 +124,7 @@ function parseNodeRow(row: URLSearchParams): RoomNode {
   };
 }
 
-function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): RoomPod {
+function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
   const [owner = "", controller = ""] = fieldWords(row, "owner")[0] ?? [];
   const [namespace, node] = [row.get("namespace") ?? "", row.get("node") ?? ""];
   // init containers run one after the other, and before the others

@@ -1,6 +1,6 @@
 /** Queries what pods need of a host, what Nodes offer, and what ties pods to a host or to each other. */
 import { quote } from "../../formats/text/quote.ts";
-import { scriptInParts } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
 import { nodeTermsTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
@@ -97,12 +97,12 @@ const objectsFormat = rowsByKindFormat({
 /** Services and controllers may each be as many as the pods. */
 const objectsSeconds = 2 * allPodsSeconds + 30;
 
-/** Seconds for the whole of `roomProbe`. */
+/** Seconds for the whole of `capacityProbe`. */
 export const roomProbeSeconds = objectsSeconds + allPodsSeconds + 30;
 
 /** All Nodes, volumes, Services and controllers, and all pods that have not finished. */
-export const roomProbe = (): string =>
-  scriptInParts(`${clusterShell}
+export const capacityProbe = (): string =>
+  withFramedOutput(`${clusterShell}
 ${podsShell}
 checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${objectsFormat}
 checked pods pods --all-namespaces`);
@@ -112,6 +112,6 @@ const mostNamespaces = 4;
 
 /** The pods of these namespaces that have not ended, and perhaps those of others. */
 export const workloadProbe = (namespaces: readonly string[]): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 ${podsShell}
 ${namespaces.length > mostNamespaces ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);

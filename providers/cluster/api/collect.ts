@@ -1,44 +1,49 @@
 /** Runs the queries of the cluster's API on a master. A query that fails gives `unknown` with the reason; none throws. */
 import type { Unknown } from "../../formats/facts.ts";
-import { type RemoteHost, askOrUnknown } from "../../remote/host/host.ts";
-import { type RoomFacts, roomFacts } from "./capacity-facts.ts";
-import { allPodsSeconds, roomProbe, roomProbeSeconds, workloadProbe } from "./capacity-probe.ts";
+import { type RemoteHost, queryOrUnknown } from "../../remote/host/host.ts";
+import { type CapacityFacts, parseCapacityFacts } from "./capacity-facts.ts";
+import { allPodsSeconds, capacityProbe, roomProbeSeconds, workloadProbe } from "./capacity-probe.ts";
 import { type EgressFacts, egressProbe, parseEgress } from "./egress.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
 import { type StorageFacts, parseServerAddresses, parseVolumes, serverProbe, volumeProbe } from "./storage.ts";
 
 /** Never throws. */
 export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
-  askOrUnknown(host, sdnProbe(), { what: "listing the SDN's pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);
+  queryOrUnknown(host, sdnProbe(), { what: "listing the SDN's pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);
 
 const queryOptions = (what: string) => ({ what, deadline: 200, limit: 2 ** 26 });
 
 /** Never throws. @param room has the volumes already, and those that pods declare without a PersistentVolume */
-export async function probeStorage(host: RemoteHost, room: RoomFacts | undefined): Promise<StorageFacts | Unknown> {
+export async function probeStorage(host: RemoteHost, room: CapacityFacts | undefined): Promise<StorageFacts | Unknown> {
   const volumes =
     room?.volumes ??
-    (await askOrUnknown(host, volumeProbe(), queryOptions("asking for the cluster's volumes"), parseVolumes));
+    (await queryOrUnknown(host, volumeProbe(), queryOptions("asking for the cluster's volumes"), parseVolumes));
   if ("unknown" in volumes) return volumes;
   const script = serverProbe([...volumes, ...(room?.pods ?? []).map((pod) => pod.volumes)]);
   if (script === undefined) return { volumes, endpoints: new Map(), resolved: new Map() };
   const options = queryOptions("asking for the addresses of storage servers");
-  const addresses = await askOrUnknown(host, script, options, parseServerAddresses);
+  const addresses = await queryOrUnknown(host, script, options, parseServerAddresses);
   return "unknown" in addresses ? addresses : { volumes, ...addresses };
 }
 
 /** Never throws. */
 export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
-  askOrUnknown(host, egressProbe(), queryOptions("asking for the egress IPs"), parseEgress);
+  queryOrUnknown(host, egressProbe(), queryOptions("asking for the egress IPs"), parseEgress);
 
 /** Bytes of an answer that are taken, as base64: enough for 100,000 pods. */
 const largestRoomAnswer = 2 ** 27;
 
 /** Never throws: what could not be asked is `unknown`, with the reason. */
-const askForRows = (host: RemoteHost, script: string, deadline: number): Promise<RoomFacts | Unknown> =>
-  askOrUnknown(host, script, { what: "asking what pods want", deadline, limit: largestRoomAnswer }, roomFacts);
+const askForRows = (host: RemoteHost, script: string, deadline: number): Promise<CapacityFacts | Unknown> =>
+  queryOrUnknown(
+    host,
+    script,
+    { what: "asking what pods want", deadline, limit: largestRoomAnswer },
+    parseCapacityFacts,
+  );
 
-export const askForRoom = (host: RemoteHost): Promise<RoomFacts | Unknown> =>
-  askForRows(host, roomProbe(), roomProbeSeconds);
+export const askForRoom = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
+  askForRows(host, capacityProbe(), roomProbeSeconds);
 
-export const askForWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<RoomFacts | Unknown> =>
+export const askForWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
   askForRows(host, workloadProbe(namespaces), allPodsSeconds + 30);

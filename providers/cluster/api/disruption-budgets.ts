@@ -1,7 +1,7 @@
 /** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, lastLines, quote } from "../../formats/text/quote.ts";
-import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { podsOfNodesShell } from "./probe.ts";
 
@@ -14,7 +14,7 @@ export interface Requirement {
   readonly values: readonly string[];
 }
 
-export interface Budget {
+export interface Pdb {
   readonly namespace: string;
   readonly name: string;
   /** `status.disruptionsAllowed`: pods that may be evicted now. */
@@ -37,8 +37,8 @@ export interface PodLabels {
   readonly ending: boolean;
 }
 
-export interface BudgetFacts {
-  readonly budgets: readonly Budget[];
+export interface PdbFacts {
+  readonly budgets: readonly Pdb[];
   /** Node → `namespace/name` → the pod's labels. */
   readonly pods: ReadonlyMap<string, ReadonlyMap<string, PodLabels>>;
   /** Jobs that are neither complete nor failed, `namespace/name`; absent when nobody asked. */
@@ -97,7 +97,7 @@ export const budgetProbe = (
   jobs = false,
   names: Readonly<Record<string, string>> = {},
 ): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 checked budgets o get poddisruptionbudget --all-namespaces -o ${quote(listTemplate(budgetFields))}
 ${podsOfNodesShell(nodes, names, (first) => listTemplate([first + podFields.join("|")]), "{{.spec.nodeName}}")}
 ${jobs ? `checked jobs o get jobs --all-namespaces -o ${quote(listTemplate(jobFields))}` : ""}`);
@@ -106,8 +106,8 @@ ${jobs ? `checked jobs o get jobs --all-namespaces -o ${quote(listTemplate(jobFi
 class MalformedAnswer extends Error {}
 
 /** Facts from `budgetProbe`. */
-export function budgetFacts(stdout: string, nodes: readonly string[]): BudgetFacts | Unknown {
-  const parts = answerParts(stdout);
+export function budgetFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
+  const parts = parseFramedOutput(stdout);
   const rows = (name: string, tag: string, fields: number): string[][] => {
     const part = parts.get(name);
     const text = partUtf8(part);
@@ -148,7 +148,7 @@ export function budgetFacts(stdout: string, nodes: readonly string[]): BudgetFac
   }
 }
 
-function budgetFromRow([, namespace, name, version = "", ...rest]: readonly string[]): Budget {
+function budgetFromRow([, namespace, name, version = "", ...rest]: readonly string[]): Pdb {
   const [allowed, healthy, desired, expected, least = "", most = "", selector, labels = "", requirements = ""] = rest;
   const parsed = { labels: labelsFrom(labels), requirements: listItems(requirements, ";").map(requirementFrom) };
   const empty = selector === "selector" && parsed.labels.size === 0 && parsed.requirements.length === 0;
@@ -219,7 +219,7 @@ function decodedField(text = ""): string {
 
 /** Does the budget select this pod? As in the eviction API, an unknown operator selects nothing. */
 export function selectsPod(
-  { namespace, selector }: Pick<Budget, "namespace" | "selector">,
+  { namespace, selector }: Pick<Pdb, "namespace" | "selector">,
   pod: { readonly namespace: string },
   labels: Labels,
 ): boolean {

@@ -1,7 +1,7 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
-import { scriptInParts } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsByKindFormat } from "./rows.ts";
 
@@ -33,7 +33,7 @@ const subnetRow = projectRow + field("host", word(".hostIP")) + list("cidr", ".e
  * failures too.
  */
 export const egressProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 sdn() { answer=$(o get "$@" 2>&1); code=$?
   if [ $code != 0 ]; then
     groups=$(o get --raw /apis) || return

@@ -1,7 +1,7 @@
 /** Reads what `clusterProbe` prints. */
 import type { Unreachable } from "../../formats/facts.ts";
-import { partInBrief, partLines } from "../host/facts.ts";
-import { type AnswerPart, answerParts } from "../host/framed-output.ts";
+import { summarizePart, partLines } from "../host/facts.ts";
+import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 import { type Leases, type Renewals, leasesFrom, renewalsFrom } from "./leases.ts";
 import { type NodeMarks, readNodeMarks } from "./node-labels.ts";
 
@@ -59,12 +59,12 @@ const masterLabel =
 
 /** Facts from `clusterProbe`. @param required the parts that the answer must have */
 export function clusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const rows = (name: string) => partLines(parts.get(name)).map((line) => line.split("|"));
   const missing = required.filter((name) => !parts.has(name)).map((name) => `${name}: no answer`);
   const unknown = [...parts]
     .filter(([name, part]) => part.state !== 0 && name !== "leaders" && name !== "leases")
-    .map(([name, part]) => `${name}: ${partInBrief(part)}`)
+    .map(([name, part]) => `${name}: ${summarizePart(part)}`)
     .concat(missing);
   const subsets = parts.get("endpoints")?.state === 0 ? rows("endpoints") : [];
   const addresses = subsets.map(([hosts = ""]) => hosts).join(" ");
@@ -125,7 +125,7 @@ function podOfRow(row: readonly string[]): PodFacts {
 }
 
 /** None where the annotations could not be asked: a lease that somebody holds would look free. */
-function leaseRows(parts: ReadonlyMap<string, AnswerPart>): string[] {
+function leaseRows(parts: ReadonlyMap<string, OutputPart>): string[] {
   if (parts.get("leaders")?.state !== 0) return [];
   // 3.11 has no such objects
   const leases = parts.get("leases")?.state === 0 ? partLines(parts.get("leases")) : [];
@@ -133,7 +133,7 @@ function leaseRows(parts: ReadonlyMap<string, AnswerPart>): string[] {
 }
 
 /** The controllers' leases from an answer that has them; empty when that could not be told. */
-export const renewalsIn = (parts: ReadonlyMap<string, AnswerPart>): Renewals => renewalsFrom(leaseRows(parts));
+export const renewalsIn = (parts: ReadonlyMap<string, OutputPart>): Renewals => renewalsFrom(leaseRows(parts));
 
 /** The same for all pods of one controller. */
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>

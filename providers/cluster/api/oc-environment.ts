@@ -1,5 +1,5 @@
 /** What `oc` finds around it on a master. It keeps the API's groups below HOME: finding them costs more than a question. */
-import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
+import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { runCacheCheck, runCachePath } from "../../remote/lock/run-cache.ts";
 import { masterPaths } from "../paths.ts";
 
@@ -12,5 +12,5 @@ export const ocExports = `${ocEnvironment}; export HOME KUBECONFIG`;
 /** `o …` is `oc …` with a time-out. Without the run's cache, the calls of a script share one of their own, in memory. */
 export const clusterShell = `${ocExports}
 home=; [ "$HOME" != /proc/self ] || { home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) && HOME=$home; }
-${atScriptEnd('[ -z "$home" ] || rm -rf "$home"')}
+${cleanupOnExit('[ -z "$home" ] || rm -rf "$home"')}
 o() { timeout 20 oc --request-timeout=15s "$@"; }`;

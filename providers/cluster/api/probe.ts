@@ -1,6 +1,6 @@
 /** What is asked of the cluster in one go. */
 import { quote } from "../../formats/text/quote.ts";
-import { scriptInParts, sideBySide } from "../host/framed-output.ts";
+import { withFramedOutput, sideBySide } from "../host/framed-output.ts";
 import { returnedAnnotation } from "./node-labels.ts";
 import { clusterShell } from "./oc-environment.ts";
 
@@ -21,7 +21,7 @@ checked leaders o get configmaps,endpoints -n kube-system -o ${quote(`jsonpath={
 checked leases get_leases -n kube-system -o ${quote('jsonpath={range .items[*]}{.metadata.name}{"|"}{.spec.holderIdentity}{"|"}{.spec.renewTime}{"\\n"}{end}')}`;
 
 /** Nothing but who leads the controllers: cheap enough to be asked every second. */
-export const leasesProbe = (): string => scriptInParts(`${clusterShell}\n${askLeases}`);
+export const leasesProbe = (): string => withFramedOutput(`${clusterShell}\n${askLeases}`);
 
 /** Up to so many Nodes, the pods of each are asked for on their own. */
 const mostAskedSingly = 4;
@@ -66,12 +66,12 @@ const podsParts = (hosts: readonly string[], names: Readonly<Record<string, stri
  * @param nodes names of their Nodes, where those are others
  */
 export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
-  scriptInParts(
+  withFramedOutput(
     `${clusterShell}\n${sideBySide(`${nodesPart}\n${endpointsPart}`, `${askLeases}\n${podsParts(leaving, nodes)}`)}`,
   );
 
 /** Single parts of `clusterProbe`, for a step that verifies its own effect. */
-export const nodeListProbe = (): string => scriptInParts(`${clusterShell}\n${nodesPart}`);
-export const endpointsProbe = (): string => scriptInParts(`${clusterShell}\n${endpointsPart}`);
+export const nodeListProbe = (): string => withFramedOutput(`${clusterShell}\n${nodesPart}`);
+export const endpointsProbe = (): string => withFramedOutput(`${clusterShell}\n${endpointsPart}`);
 export const podsProbe = (host: string, nodeName: string): string =>
-  scriptInParts(`${clusterShell}\n${podsParts([host], { [host]: nodeName })}`);
+  withFramedOutput(`${clusterShell}\n${podsParts([host], { [host]: nodeName })}`);

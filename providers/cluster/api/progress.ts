@@ -1,7 +1,7 @@
 /** What is asked of the cluster for the proof, and what it answers. */
 import { escapeControls, quote } from "../../formats/text/quote.ts";
-import { partInBrief, partLines } from "../host/facts.ts";
-import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { summarizePart, partLines } from "../host/facts.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { renewalsIn } from "./facts.ts";
 import type { Renewals } from "./leases.ts";
 import { clusterShell } from "./oc-environment.ts";
@@ -43,7 +43,7 @@ const itemRows = (fields: string): string => quote(`jsonpath={range .items[*]}${
 
 /** The API picks the Pending pods out of thousands. Later releases keep a Node's heartbeat in a lease. */
 export const proofProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 checked nodes o get nodes -o ${itemRows(`{.metadata.name}{"|"}${conditionField("Ready", "status")}${conditionField("Ready", "lastHeartbeatTime")}${conditionField("Ready", "message")}`)}
 ${leasesShell}
 checked beats get_leases -n kube-node-lease -o ${itemRows('{.metadata.name}{"|"}{.spec.renewTime}')}
@@ -53,7 +53,7 @@ checked pending o get pods --all-namespaces --field-selector status.phase=Pendin
 ${askLeases}`);
 
 export function proofFacts(stdout: string): ProofFacts {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const rowsOf = (name: string) => (parts.get(name)?.state === 0 ? partLines(parts.get(name)) : []);
   const beats = new Map(rowsOf("beats").map((line) => line.split("|") as [string, string]));
   return {
@@ -72,7 +72,7 @@ export function proofFacts(stdout: string): ProofFacts {
     }),
     unknown: ["nodes", "pending"]
       .filter((name) => parts.get(name)?.state !== 0)
-      .map((name) => `${name}: ${partInBrief(parts.get(name))}`),
+      .map((name) => `${name}: ${summarizePart(parts.get(name))}`),
   };
 }
 

@@ -1,8 +1,8 @@
 /** Lists of API objects, printed by a go-template. Each object is one line, in the form of a URL's query. */
 import type { Unknown } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { partInBrief } from "../host/facts.ts";
-import { answerPartsInOrder, partUtf8 } from "../host/framed-output.ts";
+import { summarizePart } from "../host/facts.ts";
+import { parseFramesInOrder, partUtf8 } from "../host/framed-output.ts";
 
 const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;
 
@@ -52,9 +52,9 @@ export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, ki
 
 /** Unknown unless every part of the answer is a complete list. @param required a part that must be there */
 export function readRows(stdout: string, required: string): RowReader | Unknown {
-  const parts = answerPartsInOrder(stdout).map(([name, part]) => ({ name, part, lines: partUtf8(part).split("\n") }));
+  const parts = parseFramesInOrder(stdout).map(([name, part]) => ({ name, part, lines: partUtf8(part).split("\n") }));
   for (const { name, part, lines } of parts) {
-    if (part.state !== 0) return { unknown: `${name}: ${partInBrief(part)}` };
+    if (part.state !== 0) return { unknown: `${name}: ${summarizePart(part)}` };
     if (!lines.includes("end")) return { unknown: `${name}: the answer was cut off` };
   }
   if (!parts.some(({ name }) => name === required)) return { unknown: "no answer" };

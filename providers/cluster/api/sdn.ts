@@ -1,6 +1,6 @@
 /** OpenShift SDN: whether a cluster uses it, and the state of its `sdn` pods. */
 import type { Unknown } from "../../formats/facts.ts";
-import { scriptInParts } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
 
@@ -31,7 +31,7 @@ const podRow =
   within(".status", each(".conditions", field("condition", word(".type"), word(".status"))));
 
 export const sdnProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 checked sdn o get pods -n ${sdnNamespace} -l app=sdn -o ${rowsFormat(podRow)}`);
 
 export function parseSdnPods(stdout: string): SdnFacts | Unknown {

@@ -2,7 +2,7 @@
 import { isIpLiteral } from "../../formats/addresses.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { scriptInParts } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
 import { type PersistentVolume, type RemoteSources, parseVolumeRow, volumeRow } from "./volumes.ts";
@@ -19,7 +19,7 @@ export interface StorageFacts extends ServerAddresses {
 }
 
 export const volumeProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 checked volumes o get persistentvolumes -o ${rowsFormat(volumeRow)}`);
 
 export function parseVolumes(stdout: string): readonly PersistentVolume[] | Unknown {
@@ -42,7 +42,7 @@ export function serverProbe(sources: readonly RemoteSources[]): string | undefin
   const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, mostNames);
   const hasGluster = sources.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
   if (names.length === 0 && !hasGluster) return undefined;
-  return scriptInParts(`${clusterShell}
+  return withFramedOutput(`${clusterShell}
 resolve() { for name; do
     timeout 2 getent ahosts "$name" 2>/dev/null | while read -r ip _; do echo "row&name=$name&ip=$ip"; done
   done; echo end; }

@@ -6,7 +6,7 @@ import { largestTree } from "../master/ca-shell.ts";
 import type { AuthorityFacts } from "../master/facts.ts";
 
 /** OpenShift's own, or etcd's. */
-export type AuthorityName = "openshift" | "etcd";
+export type CaName = "openshift" | "etcd";
 
 /** An entry of the manifest, as far as it counts here. */
 export type ManifestEntry = Pick<ArchiveEntry, "path" | "type" | "size"> & {
@@ -20,7 +20,7 @@ export interface AuthorityPlace extends AuthorityFacts {
 }
 
 /** An archive of this machine that holds a certificate authority. */
-export interface ArchivedAuthority {
+export interface ArchivedCa {
   readonly archive: string;
   /** The plain archive's hash according to its manifest, hexadecimal. */
   readonly sha256: string;

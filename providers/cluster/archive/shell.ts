@@ -5,7 +5,7 @@
  */
 import type { BackupPlace } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { atScriptEnd, flushShell } from "../../formats/text/shell-cleanup.ts";
+import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** Files of a killed run. We hold the cluster's lock, so no other run is still writing them; this one may be. */
 const unfinishedFiles = ["work", "part"].map(
@@ -30,7 +30,7 @@ clean() { rm -rf -- ${scratch}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 stamp=${place.stamp}`,
     String.raw`mkdir -p -- "$folder" || die "the folder cannot be made"
 [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
-${atScriptEnd("clean")}
+${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
 chmod 700 -- "$folder" && sweep ${unfinishedFiles.join(" ")} && clean && mkdir -- "$work" || die "$folder cannot be written"
 left() { df -Pk -- "$1" | { read -r _; read -r _ _ _ k _; echo "$k"; }; }
@@ -44,7 +44,7 @@ export const resumeShell = (place: BackupPlace): string =>
     preamble,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}`,
     `clean() { [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
-${atScriptEnd("clean")}`,
+${cleanupOnExit("clean")}`,
   ].join("\n");
 
 /** sha256 of standard input; openssl's is several times as fast as coreutils' on machines of the last ten years. */

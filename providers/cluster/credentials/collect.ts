@@ -1,6 +1,6 @@
 /** Queries a host for its credentials. Reads only. */
 import type { Unreachable } from "../../formats/facts.ts";
-import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import {
   type CredentialFacts,
   type HashedFile,
@@ -20,7 +20,7 @@ export function probeCredentials(
   table: readonly Credential[],
 ): Promise<CredentialFacts | Unreachable> {
   if (table.length === 0) return Promise.resolve({ found: [], whole: true, openssl: true });
-  return askHost(host, credentialsScript(table), { ...listing, limit: 2 ** 20 }, (stdout) =>
+  return queryHost(host, credentialsScript(table), { ...listing, limit: 2 ** 20 }, (stdout) =>
     credentialFacts(stdout, table),
   );
 }

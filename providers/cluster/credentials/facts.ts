@@ -1,6 +1,6 @@
 /** Lists the credentials on a host, and decides what may be done with each. A key's content never comes back. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { listingShell } from "./listing-shell.ts";
 import { credentialMatcher, isAmongStaticPods, isSearchedPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
@@ -47,14 +47,14 @@ export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
 
 /** @param root put in front of every path; for tests */
 export const credentialsScript = (table: readonly Credential[], root = ""): string =>
-  scriptInParts(`${listingShell(table, { hashing: false, root })}\npart credentials list`);
+  withFramedOutput(`${listingShell(table, { hashing: false, root })}\npart credentials list`);
 
 /** @param root put in front of every path; for tests */
 export const hashedFilesScript = (table: readonly Credential[], root = ""): string =>
-  scriptInParts(`${listingShell(table, { hashing: true, root })}\npart files list`);
+  withFramedOutput(`${listingShell(table, { hashing: true, root })}\npart files list`);
 
 const answerLines = (stdout: string, part: string, most: number): string[] =>
-  partUtf8(answerParts(stdout).get(part)).split("\n").slice(0, most);
+  partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, most);
 
 /** Reads the output of `credentialsScript`; malformed lines are ignored. */
 export function credentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {

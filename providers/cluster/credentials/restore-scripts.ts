@@ -1,7 +1,7 @@
 /** The scripts with which a return finds missing credentials, and puts kubeconfigs back into home folders. */
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { homesShell, localPathsShell } from "./local-paths-shell.ts";
 
 /**
@@ -9,7 +9,7 @@ import { homesShell, localPathsShell } from "./local-paths-shell.ts";
  * @param root in front of every path, for tests
  */
 export const missingFilesScript = (root = ""): string =>
-  scriptInParts(`list() {
+  withFramedOutput(`list() {
 ${localPathsShell(root)}
 n=0
 while IFS= read -r path; do
@@ -21,7 +21,7 @@ part chosen list`);
 
 /** The items whose numbers a script of this file printed; undefined if its answer was cut off. */
 export function parseChosen<T>(stdout: string, items: readonly T[]): T[] | undefined {
-  const lines = new Set(partUtf8(answerParts(stdout).get("chosen")).split("\n"));
+  const lines = new Set(partUtf8(parseFramedOutput(stdout).get("chosen")).split("\n"));
   return lines.has("end") ? items.filter((_item, n) => lines.has(String(n))) : undefined;
 }
 
@@ -47,7 +47,7 @@ const findHome = (entry: ArchiveEntry): string =>
 
 /** Prints the number of each kubeconfig that can be put back. */
 export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): string =>
-  scriptInParts(`list() {
+  withFramedOutput(`list() {
 ${localPathsShell(root)}
 ${findHomeShell}
 ${entries.map((entry, n) => `! ${findHome(entry)} || echo ${n}`).join("\n")}

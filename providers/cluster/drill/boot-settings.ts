@@ -7,7 +7,7 @@ import { isIpLiteral } from "../../formats/addresses.ts";
 import { type ConfReader, etcdSettingsIn, hostAndPort } from "../../formats/etcd/conf.ts";
 import { isAddress } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, refusedAt } from "../../formats/text/refusal.ts";
+import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 
 /** Paths are absolute. */
@@ -138,7 +138,7 @@ export function masterBootOf(files: ArchivedFiles): MasterBoot {
 /** @throws Refusal that names the file and the key */
 export function memberBootOf(files: ArchivedFiles, reader: ConfReader): MemberBoot {
   const conf = requiredText(files, masterPaths.etcdConf);
-  const settings = refusedAt(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
+  const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
     etcdSettingsIn(conf, reader),
   );
   const missing = ["ETCD_NAME", "ETCD_LISTEN_CLIENT_URLS", "ETCD_INITIAL_ADVERTISE_PEER_URLS"].find(

@@ -1,7 +1,7 @@
 /** How many objects of each kind an API serves. The booted copy and the living cluster are asked the same way. */
 import { clusterShell } from "../api/oc-environment.ts";
 import { partLines, partWord } from "../host/facts.ts";
-import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { lastWordsIn } from "../master/crash-log.ts";
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -36,7 +36,7 @@ export const countingSeconds = 900;
  * @param server in place of the one that admin.kubeconfig names
  */
 export const objectsProbe = (server?: string): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]}`} --request-timeout=60s get "$@"; }
 rows() { { get "$1" --all-namespaces --no-headers; echo "exit $?" >&2; } | wc -l; }
 uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { part silent get namespace kube-system; exit; }
@@ -53,7 +53,7 @@ export interface CountedObjects {
 }
 
 export function parseObjects(stdout: string): CountedObjects | Unreachable {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const cluster = partWord(parts.get("cluster"));
   if (!/^[0-9a-f-]{36}$/.test(cluster))
     return { unreachable: lastWordsIn(partWord(parts.get("silent"))) || "no answer" };

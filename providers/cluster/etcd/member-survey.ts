@@ -12,7 +12,7 @@ import {
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { largestLag } from "./quorum.ts";
 import { etcdShell, memberCertificates } from "./shell.ts";
 
@@ -55,7 +55,7 @@ export function surveyScript(address: string, urls: readonly string[], at?: stri
   const what = at === undefined ? "status" : "hash";
   const seconds = answerSeconds[what];
   const words = at === undefined ? ["status"] : ["hashkv", "--rev", at];
-  return scriptInParts(`${etcdShell(address)}
+  return withFramedOutput(`${etcdShell(address)}
 etcd_timeout=${seconds + 9}
 at() { url=$1; shift; in_etcd ETCDCTL_API=3 etcdctl ${memberCertificates} --endpoints "$url" --command-timeout ${seconds}s "$@"; }
 # all write at the same time: a short answer is written in one piece
@@ -93,7 +93,7 @@ function readSurveyAnswers<T extends MemberAddress>(
   what: "status" | "hash",
   read: (member: T, text: string) => SurveyedMember,
 ): Record<string, SurveyedMember> {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   return Object.fromEntries(
     Object.entries(members).map(([name, member], n) => [
       name,
@@ -104,7 +104,7 @@ function readSurveyAnswers<T extends MemberAddress>(
 
 function readMemberAnswer(
   member: MemberAddress & Partial<SurveyedMember>,
-  part: AnswerPart | undefined,
+  part: OutputPart | undefined,
   read: (text: string) => SurveyedMember,
 ): SurveyedMember {
   const { id, url, status } = member;

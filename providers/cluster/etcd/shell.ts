@@ -1,5 +1,5 @@
 /** Shell for a host of etcd: runs etcdctl wherever it is installed, and sets etcd's data aside. */
-import { bracketed } from "../../formats/addresses.ts";
+import { bracketIpv6 } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 import { adminEnvironment, certificateOptions } from "./command.ts";
 
@@ -7,7 +7,7 @@ import { adminEnvironment, certificateOptions } from "./command.ts";
 export const memberCertificates = certificateOptions(3).join(" ");
 
 /** The client URL of the etcd member at a declared address. */
-export const clientUrl = (address: string): string => `https://${bracketed(address)}:2379`;
+export const clientUrl = (address: string): string => `https://${bracketIpv6(address)}:2379`;
 
 /**
  * Shell functions `e3` and `e2`: etcdctl with the member's own certificates against the member on this host, and

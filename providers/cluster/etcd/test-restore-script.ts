@@ -6,7 +6,7 @@
  */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
+import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import type { RehearsalPrograms } from "./binaries.ts";
 
 export interface RehearsalScriptOptions extends RehearsalPrograms {
@@ -155,7 +155,7 @@ export function rehearsalScript(options: RehearsalScriptOptions): string {
   const limits = rehearsalLimits(options.bytes);
   return [
     checkScratchRoom(Math.ceil(limits.room / 1024)),
-    atScriptEnd("clean"),
+    cleanupOnExit("clean"),
     makeScratch,
     receiveSnapshot(options, limits.receive),
     dropPrivileges(limits),

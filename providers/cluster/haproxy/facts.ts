@@ -16,7 +16,7 @@ import {
   readIdentity,
   readinessOf,
 } from "../host/facts.ts";
-import { type AnswerPart, answerParts } from "../host/framed-output.ts";
+import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 
 export interface BalancerFacts {
   readonly identity: IdentityFacts;
@@ -56,7 +56,7 @@ export interface BalancerFacts {
  * @param api where it was asked, if that is not as configured, nor at the usual port
  */
 export function balancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const [valid, stats] = [parts.get("valid"), parts.get("stats")];
   const service = parseUnitProperties(partText(parts.get("service")));
   const words = partLines(parts.get("words"));
@@ -93,11 +93,11 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
 }
 
 /** Numbered from 1, in the order of the command line. */
-const fileNumbers = (parts: ReadonlyMap<string, AnswerPart>): number[] =>
+const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
   [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
 /** The declared path must be among those that the running haproxy reads, or an edit would have no effect. */
-function configFiles(parts: ReadonlyMap<string, AnswerPart>, path: string): { files: FileFacts[]; filesSeen: string } {
+function configFiles(parts: ReadonlyMap<string, OutputPart>, path: string): { files: FileFacts[]; filesSeen: string } {
   const listed = fileNumbers(parts).map((n) => {
     const written = escapeControls(partText(parts.get(`path:${n}`)));
     return { written, real: partWord(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
@@ -120,7 +120,7 @@ function configFiles(parts: ReadonlyMap<string, AnswerPart>, path: string): { fi
 const editSeconds = 60;
 
 /** Only our own edits count: what an administrator wrote and has not loaded yet stays so. */
-function isUnloaded(parts: ReadonlyMap<string, AnswerPart>): boolean {
+function isUnloaded(parts: ReadonlyMap<string, OutputPart>): boolean {
   const born = Number(partWord(parts.get("born")));
   if (!(born > 0)) return false;
   return fileNumbers(parts).some((n) => {

@@ -3,7 +3,7 @@
  * statistics, whether it listens, and whether the API answers through it. Reads only.
  */
 import { quote, sh } from "../../formats/text/quote.ts";
-import { scriptInParts } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
 import { sharedAddressShell, standbyShell } from "./standby.ts";
 
@@ -113,7 +113,7 @@ aliases() { { configs | tr -d '\\r' | awk '$1 == "server" || $1 == "server-templ
 
 export function balancerProbe(options: BalancerProbe): string {
   const unit = `${options.service}.service`;
-  return scriptInParts(`${identityProbe}${askSocketShell}${probeShell}
+  return withFramedOutput(`${identityProbe}${askSocketShell}${probeShell}
 part service systemctl show -p LoadState -p ActiveState -p CanReload -p MainPID ${quote(unit)}
 ${unitShell(options.service)}
 ${commandLineShell(`${options.config}\n`)}

@@ -1,7 +1,7 @@
 /** Taking a host's servers out of service and back: which server lines are the host's, and what haproxy is told. */
 import {
   type HostIdentity,
-  bracketed,
+  bracketIpv6,
   canonicalAddress,
   hostApiPort,
   isIpLiteral,
@@ -20,7 +20,7 @@ import {
 import { type ServerStats, isServing } from "../../formats/haproxy/stats.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { refusedAt } from "../../formats/text/refusal.ts";
+import { withRefusalContext } from "../../formats/text/refusal.ts";
 import type { BalancerFacts } from "./facts.ts";
 
 /** One server line of a load balancer. */
@@ -68,7 +68,7 @@ export const isRowOf = (row: ServerStats, line: PoolServer): boolean =>
 export const peersOf = (lines: readonly { readonly port: number | undefined }[], node: HostIdentity): string[] => {
   const addresses = node.addresses.filter(isIpLiteral);
   const ports = new Set(lines.map(({ port }) => port ?? hostApiPort(node)));
-  return addresses.flatMap((address) => [...ports].map((port) => `${bracketed(address)}:${port}`));
+  return addresses.flatMap((address) => [...ports].map((port) => `${bracketIpv6(address)}:${port}`));
 };
 
 /** Its row says that it is in service. */
@@ -91,7 +91,9 @@ export const serviceEdits = (
   except: readonly string[] = [],
 ): FileReplacement[] => {
   const isMeant = (entry: FileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
-  return refusedAt(host, () => editsBetween(facts, disableHostServers(facts.config, node, disabled, isMeant).config));
+  return withRefusalContext(host, () =>
+    editsBetween(facts, disableHostServers(facts.config, node, disabled, isMeant).config),
+  );
 };
 
 /** Seconds to wait for open sessions. By default the wait ends once none has ended for a while: watches never do. */
@@ -100,7 +102,7 @@ export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: num
 
 /** `host:port` where the API answers through a haproxy: as configured, as it was found, or at the usual port. */
 export const apiThroughBalancer = ({ api, address }: HaproxySettings, facts?: Pick<BalancerFacts, "api">): string =>
-  api ?? facts?.api ?? `${bracketed(address)}:${usualApiPort}`;
+  api ?? facts?.api ?? `${bracketIpv6(address)}:${usualApiPort}`;
 
 export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<string> =>
   new Set([address, ...(facts.aliases[address.toLowerCase()] ?? [])].map(canonicalAddress));

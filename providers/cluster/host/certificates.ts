@@ -10,8 +10,8 @@ import {
   summarizeCertificates,
 } from "../master/certificate-summary.ts";
 import { signerFolders } from "../paths.ts";
-import { partInBrief } from "./facts.ts";
-import { answerPartsInOrder, partUtf8, scriptInParts } from "./framed-output.ts";
+import { summarizePart } from "./facts.ts";
+import { parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
 
 export interface StoredCertificate extends CertificateSummary {
   /** A file's path, or a Secret's `namespace/name`. */
@@ -44,7 +44,7 @@ const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${
 
 /** Each part has a path on its first line. @param more further files, which the master's configuration refers to */
 export const hostCertificatesProbe = (more: readonly string[]): string =>
-  scriptInParts(`${onlyCertificatesShell}
+  withFramedOutput(`${onlyCertificatesShell}
 in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
 in_kubeconfig() { printf '%s\\n' "$1"; sed -n 's/^ *client-certificate-data: *//p' <"$1" | tr -d '\\r"' |
   while read -r data; do printf %s "$data" | base64 -d | only_certificates; done; }
@@ -56,7 +56,7 @@ value complete yes`);
 const certificateSecrets = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
 
 export const secretCertificatesProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 ${onlyCertificatesShell}
 in_secret() { data=$(o get secret "$1" -n default --ignore-not-found -o "$2") || return
   printf 'default/%s\\n' "$1"; printf %s "$data" | base64 -d 2>/dev/null | only_certificates; }
@@ -69,11 +69,11 @@ value complete yes`);
 
 /** Parses the answer to either probe. */
 export function parseCertificateList(stdout: string): CertificateList | Unknown {
-  const all = answerPartsInOrder(stdout);
+  const all = parseFramesInOrder(stdout);
   if (!all.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };
   const parts = all.flatMap(([name, part]) => (name === "certificates" ? part : []));
   const failed = parts.find(({ state }) => state !== 0);
-  if (failed !== undefined) return { unknown: partInBrief(failed) };
+  if (failed !== undefined) return { unknown: summarizePart(failed) };
   const texts = new Map(
     parts.map(partUtf8).map((text) => [escapeControls(/^(?:\/|default\/).{0,1024}/m.exec(text)?.[0] ?? ""), text]),
   );
@@ -92,7 +92,7 @@ const requestRow =
   within(".status", each(".conditions", field("condition", word(".type"))));
 
 export const pendingRequestsProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 checked requests o get certificatesigningrequests -o ${rowsFormat(requestRow)}`);
 
 /** A request without a condition is neither approved nor denied. */

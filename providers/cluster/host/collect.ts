@@ -2,7 +2,7 @@
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { type RemoteHost, askHost, askOrUnknown } from "../../remote/host/host.ts";
+import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { readOwnMachineId } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
 import { readEntry } from "../../remote/record/read.ts";
@@ -18,7 +18,7 @@ import {
   secretCertificatesProbe,
 } from "./certificates.ts";
 import { readIdentity } from "./facts.ts";
-import { answerParts, largestFile, scriptInParts } from "./framed-output.ts";
+import { parseFramedOutput, maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import { type KeptFile, keptFacts, keptProbe, keptTexts, keptTextsProbe, runThatKept } from "./kept-copies.ts";
 import { identityProbe } from "./probe.ts";
@@ -26,7 +26,7 @@ import { identityProbe } from "./probe.ts";
 export async function probeMachine(host: RemoteHost): Promise<MachineAnswer> {
   try {
     const options = { what: "reading the machine id", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
-    const parts = answerParts((await host.ask(scriptInParts(identityProbe), options)).stdout);
+    const parts = parseFramedOutput((await host.ask(withFramedOutput(identityProbe), options)).stdout);
     return parts.size === 0 ? { unreachable: "its answer was cut off" } : { machineId: readIdentity(parts).machineId };
   } catch (error) {
     const hasOtherHostKey = error instanceof Error && error.cause instanceof OtherHostKey;
@@ -40,18 +40,18 @@ export type MachineAnswer = { readonly machineId: string } | { readonly hasOther
 const listing = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
 
 export const probeHostCertificates = (host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown> =>
-  askOrUnknown(host, hostCertificatesProbe(more), listing("certificates"), parseCertificateList);
+  queryOrUnknown(host, hostCertificatesProbe(more), listing("certificates"), parseCertificateList);
 
 export const probeSecretCertificates = (host: RemoteHost): Promise<CertificateList | Unknown> =>
-  askOrUnknown(host, secretCertificatesProbe(), listing("the certificates in Secrets"), parseCertificateList);
+  queryOrUnknown(host, secretCertificatesProbe(), listing("the certificates in Secrets"), parseCertificateList);
 
 export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests | Unknown> =>
-  askOrUnknown(host, pendingRequestsProbe(), listing("certificate requests"), parsePendingRequests);
+  queryOrUnknown(host, pendingRequestsProbe(), listing("certificate requests"), parsePendingRequests);
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
   const ownMachineId = await readOwnMachineId();
-  const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile };
-  return askHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
+  const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * maxFileBytes };
+  return queryHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
 }
 
 export function probeKeptTexts(
@@ -59,14 +59,14 @@ export function probeKeptTexts(
   paths: readonly string[],
   pattern: string,
 ): Promise<KeptTexts | Unknown> {
-  const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
+  const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * maxFileBytes };
   const parse = (stdout: string): KeptTexts => ({ texts: keptTexts(stdout, paths) });
-  return askOrUnknown(host, keptTextsProbe(paths, pattern), options, parse);
+  return queryOrUnknown(host, keptTextsProbe(paths, pattern), options, parse);
 }
 
 export async function probeKeptFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]> {
-  const options = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * largestFile };
-  const kept = await askHost(host, keptProbe(paths), options, keptFacts);
+  const options = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * maxFileBytes };
+  const kept = await queryHost(host, keptProbe(paths), options, keptFacts);
   return "unreachable" in kept ? [] : addWhoLeft(host, kept);
 }
 
@@ -79,7 +79,7 @@ async function addWhoLeft(host: RemoteHost, kept: readonly KeptFile[]): Promise<
   const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * mostJournalBytes };
   const left = new Map<string, readonly string[]>();
   for (const run of runs) {
-    const names = await askHost(host, readJournalScript(run, mostJournalBytes), options, (stdout) =>
+    const names = await queryHost(host, readJournalScript(run, mostJournalBytes), options, (stdout) =>
       stdout.split("\n").flatMap((line) => {
         const entry = readEntry(line);
         return entry?.run === run && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];

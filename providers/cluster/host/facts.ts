@@ -3,7 +3,7 @@ import { mayBeSameHost } from "../../formats/addresses.ts";
 import { type FileFacts, decode, fileFromBytes } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { parseUnitProperties } from "../../formats/unit-properties.ts";
-import type { AnswerPart } from "./framed-output.ts";
+import type { OutputPart } from "./framed-output.ts";
 
 export interface IdentityFacts {
   readonly hostname: string;
@@ -36,19 +36,19 @@ export interface Readiness {
   readonly seen: string;
 }
 
-export const partText = (part: AnswerPart | undefined): string => (part === undefined ? "" : decode(part.bytes));
+export const partText = (part: OutputPart | undefined): string => (part === undefined ? "" : decode(part.bytes));
 
-export const partWord = (part: AnswerPart | undefined): string => partText(part).trim();
+export const partWord = (part: OutputPart | undefined): string => partText(part).trim();
 
-export const partLines = (part: AnswerPart | undefined): string[] =>
+export const partLines = (part: OutputPart | undefined): string[] =>
   partText(part)
     .split("\n")
     .filter((line) => line !== "");
 
-export const partInBrief = (part: AnswerPart | undefined): string =>
+export const summarizePart = (part: OutputPart | undefined): string =>
   escapeControls(lastLines(partText(part), 2).join(" / ")) || "no answer";
 
-export function fileFromPart(part: AnswerPart | undefined, path: string): FileFacts | undefined {
+export function fileFromPart(part: OutputPart | undefined, path: string): FileFacts | undefined {
   if (part?.state !== 0) return undefined;
   return fileFromBytes(path, part.bytes);
 }
@@ -56,7 +56,7 @@ export function fileFromPart(part: AnswerPart | undefined, path: string): FileFa
 /** Error messages come in the same stream. */
 const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
 
-export const readIdentity = (parts: ReadonlyMap<string, AnswerPart>): IdentityFacts => ({
+export const readIdentity = (parts: ReadonlyMap<string, OutputPart>): IdentityFacts => ({
   hostname: partWord(parts.get("hostname")),
   machineId: partWord(parts.get("machine-id")),
   ...(parts.has("full-name") && { fullName: partWord(parts.get("full-name")) }),
@@ -66,7 +66,7 @@ export const readIdentity = (parts: ReadonlyMap<string, AnswerPart>): IdentityFa
   time: Number(partWord(parts.get("time"))) || 0,
 });
 
-export function readService(parts: ReadonlyMap<string, AnswerPart>, unit: string): ServiceFacts | undefined {
+export function readService(parts: ReadonlyMap<string, OutputPart>, unit: string): ServiceFacts | undefined {
   const properties = parseUnitProperties(partText(parts.get(`service:${unit}`)));
   if (properties.get("LoadState") !== "loaded") return undefined;
   const requiredBy = [...properties]
@@ -83,7 +83,7 @@ export function readService(parts: ReadonlyMap<string, AnswerPart>, unit: string
   };
 }
 
-export function readinessOf(part: AnswerPart | undefined): Readiness {
+export function readinessOf(part: OutputPart | undefined): Readiness {
   const [path = "", ...rest] = partText(part).trimEnd().split("\n");
   const code = rest.at(-1) ?? "";
   const body = rest.slice(0, -1).join("\n");

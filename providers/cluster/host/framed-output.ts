@@ -6,7 +6,7 @@
  */
 
 /** Files read for editing are at most this large, in bytes. */
-export const largestFile = 4 * 1024 * 1024;
+export const maxFileBytes = 4 * 1024 * 1024;
 
 /** Ends the answer: one without it was cut off, and counts as none. */
 const endOfAnswer = "end";
@@ -16,7 +16,7 @@ const endOfAnswer = "end";
  * `value NAME TEXT`, `file NAME PATH`, and `frame NAME STATE` for a part whose bytes follow. Each command runs in a
  * subshell.
  */
-export const scriptInParts = (
+export const withFramedOutput = (
   body: string,
 ): string => `echo; { IFS= read -r mark </proc/sys/kernel/random/uuid; printf '%s\\n' "$mark"; (
 frame() { printf '\\n%s %s %s\\n' "$mark" "$1" "$2"; }
@@ -25,7 +25,7 @@ checked() { frame "$1" checked; shift; ( "$@" ) 2>&1; printf '::%s' $?; }
 value() { frame "$1" 0; printf %s "$2"; }
 file() { if [ ! -e "$2" ]; then frame "$1" absent
   elif [ ! -f "$2" ] || [ ! -r "$2" ]; then frame "$1" unreadable
-  else frame "$1" 0; head -c ${largestFile + 1} -- "$2"; fi; }
+  else frame "$1" 0; head -c ${maxFileBytes + 1} -- "$2"; fi; }
 ${body}
 ); printf '\\n%s ${endOfAnswer}' "$mark"; } | base64 -w0; echo`;
 
@@ -34,17 +34,17 @@ export const sideBySide = (first: string, second: string): string =>
   `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
 
 /** One part of an answer. */
-export interface AnswerPart {
+export interface OutputPart {
   /** Exit code; or why there is no text. */
   readonly state: number | "absent" | "large" | "unreadable" | "script";
   readonly bytes: Uint8Array;
 }
 
 /** A part's bytes as UTF-8; empty without the part. */
-export const partUtf8 = (part: AnswerPart | undefined): string => Buffer.from(part?.bytes ?? []).toString("utf8");
+export const partUtf8 = (part: OutputPart | undefined): string => Buffer.from(part?.bytes ?? []).toString("utf8");
 
 /** The parts in their order; a name may repeat. Empty for an answer that is not understood or was cut off. */
-export function answerPartsInOrder(stdout: string): (readonly [name: string, part: AnswerPart])[] {
+export function parseFramesInOrder(stdout: string): (readonly [name: string, part: OutputPart])[] {
   for (const line of stdout.split("\n")) {
     const [mark, answer] = markedIn(line);
     if (mark === undefined) continue;
@@ -55,7 +55,8 @@ export function answerPartsInOrder(stdout: string): (readonly [name: string, par
 }
 
 /** By name; of several parts with one name the last. */
-export const answerParts = (stdout: string): ReadonlyMap<string, AnswerPart> => new Map(answerPartsInOrder(stdout));
+export const parseFramedOutput = (stdout: string): ReadonlyMap<string, OutputPart> =>
+  new Map(parseFramesInOrder(stdout));
 
 /** The answer's mark, and its bytes behind that; no mark for a line that is something else. */
 function markedIn(line: string): [mark: string | undefined, answer: Buffer] {
@@ -76,17 +77,17 @@ function piecesOf(answer: Buffer, by: Buffer): Buffer[] {
 }
 
 /** `name state`, a newline, bytes. */
-function partIn(piece: Buffer): [string, AnswerPart][] {
+function partIn(piece: Buffer): [string, OutputPart][] {
   const end = piece.indexOf("\n");
   const [name = "", state = ""] = piece.subarray(0, Math.max(end, 0)).toString("utf8").split(" ");
   return name === "" || state === "" ? [] : [[name, partFrom(state, piece.subarray(end + 1))]];
 }
 
 /** A checked part carries its exit code behind its output, as `::N`. */
-function partFrom(state: string, bytes: Buffer): AnswerPart {
+function partFrom(state: string, bytes: Buffer): OutputPart {
   if (state === "absent" || state === "large" || state === "unreadable" || state === "script") return { state, bytes };
   if (state !== "checked")
-    return bytes.length > largestFile ? { state: "large", bytes: new Uint8Array() } : { state: Number(state), bytes };
+    return bytes.length > maxFileBytes ? { state: "large", bytes: new Uint8Array() } : { state: Number(state), bytes };
   const end = bytes.lastIndexOf("::");
   const code = /^::(\d+)\s*$/.exec(bytes.subarray(Math.max(end, 0)).toString("latin1"))?.[1];
   return code === undefined ? { state: 255, bytes } : { state: Number(code), bytes: bytes.subarray(0, end) };

@@ -4,7 +4,7 @@ import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { FileMention } from "../leftovers/host-files.ts";
 import { fileFromPart, partWord } from "./facts.ts";
-import { answerParts, scriptInParts } from "./framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 
 export interface HostsFileFacts {
   /** Empty if the host has no such file. */
@@ -46,7 +46,7 @@ const reasonsByFinding: Readonly<Record<string, string>> = {
  * @param root a prefix of all paths, for tests
  */
 export const hostsFileScript = (root = ""): string =>
-  scriptInParts(`${sh`root=${root}`}
+  withFramedOutput(`${sh`root=${root}`}
 real=$(readlink -f -- "$root${hostsFilePath}")
 value path "\${real#"$root"}"
 file hosts "$real"
@@ -84,7 +84,7 @@ export function findManagerComment(text: string): string | undefined {
 
 /** @param ownMachineId of the machine that runs this program */
 export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const [hosts, resolved] = [parts.get("hosts"), partWord(parts.get("path"))];
   if (hosts === undefined || !parts.has("owner")) return { unreachable: "its answer was cut off" };
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolved) ? resolved : hostsFilePath;

@@ -3,7 +3,7 @@ import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/f
 import { sh } from "../../formats/text/quote.ts";
 import type { MasterFacts } from "../master/facts.ts";
 import { partText } from "./facts.ts";
-import { answerParts, answerPartsInOrder, partUtf8, scriptInParts } from "./framed-output.ts";
+import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
 
 /** A load balancer's file as an earlier run of ours found it. */
 export interface KeptFile extends FileFacts {
@@ -26,7 +26,7 @@ export interface UndeclaredFacts {
 
 /** Reads the newest copy that is kept beside each of these files. */
 export const keptProbe = (paths: readonly string[]): string =>
-  scriptInParts(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
+  withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
 ${paths
   .map(
     (
@@ -39,7 +39,7 @@ ${paths
 
 /** What `keptProbe` found. */
 export function keptFacts(stdout: string): KeptFile[] {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   return [...parts].flatMap(([name, part]) => {
     const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
     const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(parts.get(`at:${n ?? ""}`))) ?? [];
@@ -52,7 +52,7 @@ export const [mostCopies, askedAtOnce] = [8, 20];
 
 /** A copy has the time at which its text was written. @param words an extended regular expression */
 export const keptTextsProbe = (paths: readonly string[], words: string): string =>
-  scriptInParts(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
+  withFramedOutput(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
   while read -r _ one && [ $count -lt ${mostCopies} ]; do
     grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${words} >/dev/null || continue
@@ -62,7 +62,7 @@ export const keptTextsProbe = (paths: readonly string[], words: string): string 
 n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
 
 export function keptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
-  const parts = answerPartsInOrder(stdout).filter(([, { state }]) => state === 0);
+  const parts = parseFramesInOrder(stdout).filter(([, { state }]) => state === 0);
   const textsOf = (at: number): string[] =>
     parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
   return Object.fromEntries(paths.map((path, at) => [path, textsOf(at)]));

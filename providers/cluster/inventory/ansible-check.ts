@@ -2,8 +2,8 @@
 import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { atScriptEnd } from "../../formats/text/shell-cleanup.ts";
-import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
+import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { InventoryFacts } from "./facts.ts";
 
 /** What it said of an edit: that it agrees, what else would change, or why it was not asked. */
@@ -53,10 +53,10 @@ export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string
     files.map((file, at) => `head -c ${file[folder].length} > ${quote(`${folder}/${names[at] ?? ""}`)}`).join("\n");
   const ask = (folder: "before" | "after") =>
     `ask ${folder} ${names.map((name) => `-i ${quote(`${folder}/${name}`)}`).join(" ")}`;
-  return scriptInParts(`if ! command -v ansible-inventory >/dev/null 2>&1; then value absent; exit 0; fi
+  return withFramedOutput(`if ! command -v ansible-inventory >/dev/null 2>&1; then value absent; exit 0; fi
 umask 077
 dir=$(mktemp -d) || exit 1
-${atScriptEnd('cd /; rm -rf -- "$dir"')}
+${cleanupOnExit('cd /; rm -rf -- "$dir"')}
 cd "$dir" && mkdir before after && : > ansible.cfg || exit 1
 ${written("before")}
 ${written("after")}
@@ -71,7 +71,7 @@ for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
 }
 
 export function readAnsibleAnswer(stdout: string, expected: ExpectedHosts): AnsibleAnswer {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   if (parts.has("absent")) return { unanswered: "it is not installed there" };
   const before = readInventoryList(parts.get("before"));
   if (typeof before === "string") return { unanswered: `it cannot read the inventory as it is (${before})` };
@@ -87,7 +87,7 @@ interface AnsibleInventoryList {
   readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
-function readInventoryList(part: AnswerPart | undefined): AnsibleInventoryList | string {
+function readInventoryList(part: OutputPart | undefined): AnsibleInventoryList | string {
   if (part === undefined) return "no answer";
   if (part.state !== 0) return part.state === 124 ? `not within ${ansibleTimeout} s` : `exit ${part.state}`;
   try {

@@ -13,7 +13,7 @@ import {
   singleInventory,
 } from "../../formats/inventory/ansible-cfg.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { largestFile } from "../host/framed-output.ts";
+import { maxFileBytes } from "../host/framed-output.ts";
 
 export interface AnsibleSurroundings {
   readonly environment: Environment;
@@ -87,7 +87,7 @@ export function defaultLogIn(inventory: string): Map<string, string> {
 }
 
 function readAnsibleCfg(path: string): string {
-  if (statSync(path).size > largestFile) throw new Refusal("ansible-cfg", `${path} is larger than 4 MiB`);
+  if (statSync(path).size > maxFileBytes) throw new Refusal("ansible-cfg", `${path} is larger than 4 MiB`);
   return readFileSync(path, "utf8");
 }
 

@@ -1,13 +1,13 @@
 /** Reads an inventory on its machine, with the variables beside it. */
 import { homedir } from "node:os";
 import { type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
-import { type Variables, nothingBeside } from "../../formats/inventory/model/inventory.ts";
+import { type Variables, noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { encodeLike, originalBytes } from "../../remote/host/files.ts";
-import { type ScriptRunner, askHost } from "../../remote/host/host.ts";
+import { type ScriptRunner, queryHost } from "../../remote/host/host.ts";
 import { administratorsEnvironment, thisMachine } from "../../remote/machine/local-host.ts";
-import { largestFile } from "../host/framed-output.ts";
+import { maxFileBytes } from "../host/framed-output.ts";
 import {
   type AnsibleAnswer,
   type AnsibleCheck,
@@ -42,12 +42,12 @@ export async function askForInventory(
   words = "",
   like?: InventoryTexts,
 ): Promise<InventoryFacts | Unreachable> {
-  const options = { what: "reading the inventory", deadline: 60, limit: 10 * largestFile };
+  const options = { what: "reading the inventory", deadline: 60, limit: 10 * maxFileBytes };
   const read = (stdout: string) => inventoryFacts(stdout, path, like);
-  const facts = await askHost(machine, inventoryProbe(path, words), options, read);
+  const facts = await queryHost(machine, inventoryProbe(path, words), options, read);
   if (!isReachable(facts)) return facts;
   const { files, beside } = facts.texts;
-  if (beside === nothingBeside || beside.byAnsible !== undefined) return facts;
+  if (beside === noVarsFiles || beside.byAnsible !== undefined) return facts;
   const byAnsible = await askForVariables(machine, path);
   if (!isReachable(byAnsible)) return byAnsible;
   const unread = byAnsible.size === 0 ? beside.unread : [];
@@ -59,14 +59,14 @@ function askForVariables(machine: ScriptRunner, path: string): Promise<Map<strin
   const stdin = environmentAsInput(isHere ? administratorsEnvironment() : {});
   const script = ansibleVariablesScript(path, isHere ? process.cwd() : ".");
   const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20, stdin };
-  return askHost(machine, script, options, readAnsibleVariables);
+  return queryHost(machine, script, options, readAnsibleVariables);
 }
 
 /** If git does not answer, the inventory counts as outside any work tree. Never throws. */
 export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
-  const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
-  const answer = await askHost(thisMachine, gitProbe(paths, home), options, (stdout) =>
+  const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
+  const answer = await queryHost(thisMachine, gitProbe(paths, home), options, (stdout) =>
     readGitFacts(stdout, paths.length),
   );
   return "unreachable" in answer ? facts : withGitFacts(facts, answer);
@@ -74,8 +74,8 @@ export async function askGit(facts: InventoryFacts, home = homedir()): Promise<I
 
 /** Without an answer there are no copies. Never throws. */
 export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
-  const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * largestFile };
-  const read = await askHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));
+  const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * maxFileBytes };
+  const read = await queryHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));
   return "unreachable" in read ? facts : read;
 }
 

@@ -4,12 +4,12 @@ import { firstContentLine, inventoryForm } from "../../formats/inventory/model/i
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
 import {
-  type AnswerPart,
-  answerParts,
-  answerPartsInOrder,
-  largestFile,
+  type OutputPart,
+  parseFramedOutput,
+  parseFramesInOrder,
+  maxFileBytes,
   partUtf8,
-  scriptInParts,
+  withFramedOutput,
 } from "../host/framed-output.ts";
 import { identityProbe } from "../host/probe.ts";
 import type { GitFacts } from "./git.ts";
@@ -53,9 +53,9 @@ export interface InventoryFacts {
 
 /** Files of a folder that are still taken, and bytes of all of them together. */
 const mostFiles = 100;
-const mostBytes = 4 * largestFile;
+const mostBytes = 4 * maxFileBytes;
 /** Bytes of all strays together. */
-const mostOfStrays = largestFile;
+const mostOfStrays = maxFileBytes;
 /** Files of variables that are searched in one place. */
 const mostVars = 500;
 
@@ -90,7 +90,7 @@ export const inventoryPlace = ({ folder, texts }: InventoryFacts): string => fol
  * @param words regular expression that the files of variables beside it are searched for; empty: they are not searched
  */
 export const inventoryProbe = (path: string, words = ""): string =>
-  scriptInParts(`${identityProbe}
+  withFramedOutput(`${identityProbe}
 count=0 total=0 strays=0 strayed=0
 kept() { for one in "$1".before-*; do
   [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Z %n' -- "$one"
@@ -152,7 +152,7 @@ done
  * @param like the texts of an earlier look, which are not read again if they are the same
  */
 export function inventoryFacts(stdout: string, path: string, like?: InventoryTexts): InventoryFacts | Unreachable {
-  const all = answerPartsInOrder(stdout);
+  const all = parseFramesInOrder(stdout);
   const parts = new Map(all);
   const isFolder = parts.has("folder");
   const count = Number(partUtf8(parts.get("count")));
@@ -199,7 +199,7 @@ export function inventoryFacts(stdout: string, path: string, like?: InventoryTex
 }
 
 const inventoryFileFacts = (
-  parts: ReadonlyMap<string, AnswerPart>,
+  parts: ReadonlyMap<string, OutputPart>,
   number: string,
   path: string,
 ): InventoryFileFacts => {
@@ -209,7 +209,7 @@ const inventoryFileFacts = (
 };
 
 /** An unreadable stray is noted; it does not make the inventory unreadable. */
-function straysIn(parts: ReadonlyMap<string, AnswerPart>) {
+function straysIn(parts: ReadonlyMap<string, OutputPart>) {
   const strays: InventoryFileFacts[] = [];
   const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
   const count = Number(partUtf8(parts.get("strays")));
@@ -227,7 +227,7 @@ function straysIn(parts: ReadonlyMap<string, AnswerPart>) {
 }
 
 /** A key, a certificate or no text at all: Ansible says that it cannot be read, and goes on with the others. */
-const isForeign = (part: AnswerPart): boolean =>
+const isForeign = (part: OutputPart): boolean =>
   part.bytes.subarray(0, 8000).includes(0) || firstContentLine(partUtf8(part).slice(0, 8000)).startsWith("-----BEGIN ");
 
 function mentionOf(text: string): NonNullable<InventoryFacts["named"]>[number][] {
@@ -248,10 +248,10 @@ export const placeOfHostVars = (aside: string): string => aside.replace(/\/[^/]+
 const notReadInWords = (notRead: readonly string[]): string =>
   notRead.length === 0 ? "" : ` (not read: ${notRead.map((name) => escapeControls(name)).join(", ")})`;
 
-function fileFlaw(path: string, part: AnswerPart | undefined): string | undefined {
+function fileFlaw(path: string, part: OutputPart | undefined): string | undefined {
   if (part === undefined || part.state === "absent") return `${path} is not there`;
   if (part.state === "large")
-    return `${path} is larger than ${largestFile / 2 ** 20} MiB, or its folder than ${mostBytes / 2 ** 20} MiB`;
+    return `${path} is larger than ${maxFileBytes / 2 ** 20} MiB, or its folder than ${mostBytes / 2 ** 20} MiB`;
   if (part.state === "script")
     return `${path} is a script that prints an inventory: it is not run, and what it prints cannot be edited; take the host out at its source, and name a file here`;
   if (part.state !== 0) return `${path} is no readable file`;
@@ -284,7 +284,7 @@ const mostCopiesRead = 8;
 
 /** Reads the newest kept copies of all files. */
 export const keptCopiesProbe = (facts: InventoryFacts): string =>
-  scriptInParts(
+  withFramedOutput(
     newestCopiesOf(facts)
       .map(({ path, at }) => sh`file ${at} ${path}`)
       .join("\n"),
@@ -292,7 +292,7 @@ export const keptCopiesProbe = (facts: InventoryFacts): string =>
 
 /** The same facts with the copies that `keptCopiesProbe` read. */
 export function withKeptCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {
     const part = parts.get(at);
     return part?.state === 0 ? [{ of, copy: fileFromBytes(path, part.bytes) }] : [];

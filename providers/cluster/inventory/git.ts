@@ -1,6 +1,6 @@
 /** An inventory's files in a git work tree: how they stand there, and how an edit is committed. */
 import { sh } from "../../formats/text/quote.ts";
-import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 
 /** How a file stands in its work tree. */
 export interface GitFacts {
@@ -15,7 +15,7 @@ const git = "git --literal-pathspecs -C";
 
 /** @param home where git's own configuration is looked for */
 export const gitProbe = (paths: readonly string[], home: string): string =>
-  scriptInParts(`command -v git >/dev/null 2>&1 || exit 0
+  withFramedOutput(`command -v git >/dev/null 2>&1 || exit 0
 ${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
 look() { # n path
   dir=$(dirname -- "$2")
@@ -33,7 +33,7 @@ ${paths.map((path, at) => sh`look ${at} ${path}`).join("\n")}`);
 
 /** The facts for each path, in order; undefined for a path outside any work tree. */
 export function readGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   return Array.from({ length: count }, (_, at) => {
     const state = partUtf8(parts.get(`state:${at}`));
     if (state !== "clean" && state !== "changed" && state !== "untracked") return undefined;

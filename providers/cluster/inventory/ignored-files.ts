@@ -8,7 +8,7 @@ import { type NamedText, byAnsibleOrder, namesInInventory } from "../../formats/
 import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { type HostDeclaration, LineRefusal, inventoryForm } from "../../formats/inventory/model/inventory.ts";
 import { groupsKeptWith, groupsOfEtcdAlone } from "../../formats/inventory/model/leave-group.ts";
-import { escapeControls, firstOfList, quote } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList, quote } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
 
@@ -51,7 +51,7 @@ const strayRefusal = (files: readonly NamedText[], leaving: readonly LeavingIden
   const paths = files.map(({ path }) => path);
   return new Refusal(
     "stray-files",
-    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${firstOfList(
+    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(
       leaving.map(({ name }) => name),
       5,
     )} up again${why}: rename ${paths.length === 1 ? "it" : "them"} so that neither reads ${paths.length === 1 ? "it" : "them"}, with \`${renameCommand(paths)}\``,

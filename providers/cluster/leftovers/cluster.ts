@@ -5,7 +5,7 @@
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
 import { leasesShell } from "../api/probe.ts";
-import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 
 /** An object that names a leaving host. */
@@ -109,7 +109,7 @@ export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string
     ({ short }, n) =>
       `  printf '%s\\n' "$answer" | sed ${quote(holders)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
   );
-  return scriptInParts(`${clusterShell}
+  return withFramedOutput(`${clusterShell}
 ${leasesShell}
 ask() { what=$1; shift
   if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
@@ -129,7 +129,7 @@ part cluster leftovers`);
 
 /** Reads the output of `clusterLeftoversScript`; malformed lines are ignored. */
 export function clusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
-  const text = partUtf8(answerParts(stdout).get("cluster"));
+  const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);
   const named = lines.flatMap((line): ObjectMention[] => {
     const [, n = "", kind = "", namespace = "", name = "", key = ""] =

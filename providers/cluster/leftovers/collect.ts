@@ -1,8 +1,8 @@
 /** Runs the searches for references to leaving hosts. */
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { type RemoteHost, askHost } from "../../remote/host/host.ts";
-import { largestFile } from "../host/framed-output.ts";
+import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
+import { maxFileBytes } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 import { nodeFacts } from "../master/facts.ts";
 import { nodeProbe } from "../master/probe.ts";
@@ -27,7 +27,7 @@ const namesOf = (hosts: readonly SearchedHost[]): string[] => hosts.map(({ name 
 const patternsOf = (hosts: readonly SearchedHost[]): HostPatterns[] => hosts.map(({ words }) => words);
 
 export const probeHostLeftovers: Search<HostLeftovers> = (host, retiring) =>
-  askHost(host, hostLeftoversScript(patternsOf(retiring)), looking(30), (stdout) =>
+  queryHost(host, hostLeftoversScript(patternsOf(retiring)), looking(30), (stdout) =>
     hostLeftovers(stdout, namesOf(retiring)),
   );
 
@@ -35,13 +35,13 @@ const betweenAnswers = "-- leftovers --";
 
 export const probeSearchedNode: Search<SearchedNode> = (host, retiring) => {
   const script = [nodeProbe(), sh`echo ${betweenAnswers}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
-  return askHost(host, script, { ...looking(90), limit: 8 * largestFile }, (stdout) => {
+  return queryHost(host, script, { ...looking(90), limit: 8 * maxFileBytes }, (stdout) => {
     const [facts = "", found = ""] = stdout.split(`\n${betweenAnswers}\n`);
     return { ...nodeFacts(facts), search: { retiring, found: hostLeftovers(found, namesOf(retiring)) } };
   });
 };
 
 export const probeClusterLeftovers: Search<ClusterLeftovers> = (host, retiring) =>
-  askHost(host, clusterLeftoversScript(patternsOf(retiring)), looking(90), (stdout) =>
+  queryHost(host, clusterLeftoversScript(patternsOf(retiring)), looking(90), (stdout) =>
     clusterLeftovers(stdout, namesOf(retiring)),
   );

@@ -4,7 +4,7 @@
  */
 import type { Unreachable } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import { answerParts, largestFile, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
 import { type HostPatterns, commentPattern } from "../host/patterns.ts";
 import type { NodeFacts } from "../master/facts.ts";
 import { masterPaths } from "../paths.ts";
@@ -57,7 +57,7 @@ export function hostLeftoversScript(leaving: readonly HostPatterns[], root = "")
     ({ whole, short }, n) =>
       `if [ "$f" = "$root/etc/hosts" ]; then names ${n} "$f" ${quote(short)}; else names ${n} "$f" ${quote(whole)}; fi`,
   );
-  return scriptInParts(`${sh`root=${root}`}
+  return withFramedOutput(`${sh`root=${root}`}
 begun=$(date +%s) found=0 large= likely=
 late() { [ $(($(date +%s) - begun)) -ge ${searchSeconds} ]; }
 names() {
@@ -79,7 +79,7 @@ leftovers() {
     set -- "$@" "$f"
   done
   [ $# -eq 0 ] || large="
-$(find -L "$@" -maxdepth 0 -size +${largestFile}c 2>/dev/null)
+$(find -L "$@" -maxdepth 0 -size +${maxFileBytes}c 2>/dev/null)
 "
   for f in "$@"; do
     shift
@@ -111,7 +111,7 @@ part kubeconfigs leading`);
 }
 
 function apiNames(stdout: string): ApiName[] {
-  const text = Buffer.from(answerParts(stdout).get("api")?.bytes ?? []).toString("latin1");
+  const text = Buffer.from(parseFramedOutput(stdout).get("api")?.bytes ?? []).toString("latin1");
   return text.split("\n", 5).flatMap((line) => {
     const [, name = "", addresses = ""] = /^api ([\w.-]{1,253})((?: [\da-f.:]{2,45}){1,20})$/i.exec(line) ?? [];
     return name === "" ? [] : [{ name, addresses: addresses.trim().split(" ") }];
@@ -126,7 +126,7 @@ const unreadReasons: Readonly<Record<string, string>> = {
 
 /** Reads the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
 export function hostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
-  const text = Buffer.from(answerParts(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
+  const text = Buffer.from(parseFramedOutput(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
   const lines = text.split("\n").slice(0, 2000);
   const named = new Map<string, FileMention>();
   const unread = new Set<string>();
@@ -150,7 +150,7 @@ export function hostLeftovers(stdout: string, leaving: readonly string[]): HostL
   }
   const api = apiNames(stdout);
   const kubeconfigs = kubeconfigFacts(
-    Buffer.from(answerParts(stdout).get("kubeconfigs")?.bytes ?? []).toString("latin1"),
+    Buffer.from(parseFramedOutput(stdout).get("kubeconfigs")?.bytes ?? []).toString("latin1"),
   );
   return {
     named: [...named.values()],

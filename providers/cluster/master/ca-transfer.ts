@@ -5,8 +5,8 @@
  */
 import type { Role } from "../../formats/roles.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
-import { atScriptEnd, flushShell } from "../../formats/text/shell-cleanup.ts";
-import type { AuthorityName } from "../archive/archived-ca.ts";
+import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
+import type { CaName } from "../archive/archived-ca.ts";
 import { tarAttributesShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { digestShell } from "./ca-shell.ts";
@@ -111,7 +111,7 @@ folder=${options.folder}; run=${options.run}; scratch=$folder/.openshift-masters
     String.raw`die() { printf '%s\n' "$*" >&2; exit 1; }
 clean() { rm -rf -- "$folder"/.openshift-masters-authority.*; }
 [ -d "$folder" ] || die "$folder is not there"
-${atScriptEnd("clean")}
+${cleanupOnExit("clean")}
 clean && mkdir -- "$scratch" "$scratch/unpacked" || die "$folder cannot be written"
 ${flushShell}
 flush_unpacked() { find "$scratch/unpacked" -exec sh -c ${quote(`${flushShell}; flush "$@"`)} flush {} + || sync; }
@@ -169,7 +169,7 @@ serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
 prove`;
 
-export const handOverCommands = (authority: AuthorityName, source: string): string[] =>
+export const handOverCommands = (authority: CaName, source: string): string[] =>
   authority === "etcd"
     ? [
         `${source} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
@@ -182,8 +182,8 @@ export const handOverCommands = (authority: AuthorityName, source: string): stri
         "mv … /etc/origin/master/ca.serial.txt",
       ];
 
-export const authorityDetails: Readonly<
-  Record<AuthorityName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
+export const caDetails: Readonly<
+  Record<CaName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
 > = {
   openshift: {
     what: "OpenShift's CA (ca.serial.txt)",

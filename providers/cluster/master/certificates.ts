@@ -1,7 +1,7 @@
 /** The expiry and names of a master's certificates. A process runs on with an expired one, but cannot restart. */
 
 import { X509Certificate } from "node:crypto";
-import { withRecentResults } from "../../formats/collections.ts";
+import { memoizeRecent } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
@@ -83,7 +83,7 @@ const certificatesIn = (text: string): string[] =>
 export const certificatesOfFile = (text: string): X509Certificate[] =>
   certificatesIn(text).flatMap((pem) => readCertificate(pem) ?? []);
 
-const parseCertificate = withRecentResults(64, (pem) => new X509Certificate(pem));
+const parseCertificate = memoizeRecent(64, (pem) => new X509Certificate(pem));
 
 function readCertificate(pem: string): X509Certificate | undefined {
   try {

@@ -14,14 +14,14 @@ import {
 import type { FileFacts } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { messageOf, unlessRefused } from "../../formats/text/refusal.ts";
+import { messageOf, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { EtcdctlVia } from "../etcd/command.ts";
 import {
   type IdentityFacts,
   type Readiness,
   type ServiceFacts,
   fileFromPart,
-  partInBrief,
+  summarizePart,
   partLines,
   partText,
   partWord,
@@ -29,7 +29,7 @@ import {
   readService,
   readinessOf,
 } from "../host/facts.ts";
-import { type AnswerPart, answerParts } from "../host/framed-output.ts";
+import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 import {
   controllersPod,
   etcdPod,
@@ -163,7 +163,7 @@ export const etcdConfReader = (facts: MasterFacts): ConfReader =>
 
 /** Facts from `masterProbe`; a missing or malformed part leaves its facts empty. */
 export function masterFacts(stdout: string): MasterFacts {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
   const [free = "", ...used] = partLines(parts.get("free"));
   // found by the percentage behind it, since a mount point may have blanks in its name
@@ -179,7 +179,7 @@ export function masterFacts(stdout: string): MasterFacts {
   const etcdService = readService(parts, etcdUnit);
   const finished = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
   const configAtStart = file("config-at-start", masterPaths.masterConfig);
-  const apiEtcdUrls = configAtStart && unlessRefused(() => clientUrls(configAtStart.text));
+  const apiEtcdUrls = configAtStart && undefinedIfRefused(() => clientUrls(configAtStart.text));
   const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
   return {
     identity: readIdentity(parts),
@@ -243,7 +243,7 @@ function readAuthority(line: string): AuthorityFacts[] {
   ];
 }
 
-const readTrust = (part: AnswerPart | undefined, path: string): string[] => [
+const readTrust = (part: OutputPart | undefined, path: string): string[] => [
   ...new Set(
     partLines(part)
       .filter((line) => line.startsWith(`${path} `))
@@ -252,14 +252,14 @@ const readTrust = (part: AnswerPart | undefined, path: string): string[] => [
   ),
 ];
 
-function readEtcd(parts: ReadonlyMap<string, AnswerPart>): { etcd: EtcdFacts | undefined; seen: string } {
+function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
   const via = partWord(parts.get("via"));
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
     return { etcd: undefined, seen: "neither etcdctl nor master-exec nor oc is there" };
   const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
   // master-exec exits 0 without a pod: what counts is that the output is the one expected
   if (list === undefined) return { etcd: undefined, seen: "nothing listens on port 2379" };
-  if (list.state !== 0 || !partText(list).includes(", ")) return { etcd: undefined, seen: partInBrief(list) };
+  if (list.state !== 0 || !partText(list).includes(", ")) return { etcd: undefined, seen: summarizePart(list) };
   try {
     const endpoints = parseHealth(partText(health));
     return {
@@ -274,7 +274,7 @@ function readEtcd(parts: ReadonlyMap<string, AnswerPart>): { etcd: EtcdFacts | u
           endpoints.length > 0 &&
           endpoints.every((endpoint) => endpoint.healthy) &&
           alarms?.state === 0,
-        detail: partInBrief(alarms?.state === 0 ? health : alarms),
+        detail: summarizePart(alarms?.state === 0 ? health : alarms),
         alarms: alarms?.state === 0 ? parseAlarms(partText(alarms)) : [],
         v2: parts.get("v2")?.state === 0 && partLines(parts.get("v2")).some((line) => line.startsWith("/")),
       },
@@ -287,7 +287,7 @@ function readEtcd(parts: ReadonlyMap<string, AnswerPart>): { etcd: EtcdFacts | u
 
 /** Facts from `nodeProbe`. */
 export function nodeFacts(stdout: string): NodeFacts {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   return {
     identity: readIdentity(parts),
     flanneldFile: fileFromPart(parts.get("flanneld"), masterPaths.flanneld),

@@ -5,7 +5,7 @@ import { clusterShell } from "../api/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
 import { sdnNamespace } from "../api/sdn.ts";
 import { partLines } from "../host/facts.ts";
-import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { nodeServiceUnits } from "../paths.ts";
 import { repositoryOfImage } from "./pod-mounts.ts";
 
@@ -35,7 +35,7 @@ const daemonSetRow =
 
 /** The kubelet's argument has `imageConfig.format` with its variables expanded, or the value that overrides it. */
 export const nodeImagesProbe = (): string =>
-  scriptInParts(`${clusterShell}
+  withFramedOutput(`${clusterShell}
 sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
   pid=$(systemctl show -p MainPID "$unit.service" | cut -d = -f 2)
   [ ! -r "/proc/$pid/cmdline" ] || tr '\\0' '\\n' <"/proc/$pid/cmdline" | sed -n 's/^--pod-infra-container-image=/row\\&image=/p'
@@ -56,13 +56,13 @@ export function parseNodeImages(stdout: string): NodeImages | Unknown {
 
 /** One part for each image, named by its position. The tools' formats differ, so only the references are kept. */
 export const digestsProbe = (images: readonly string[]): string =>
-  scriptInParts(`${imageShell}
+  withFramedOutput(`${imageShell}
 digests() { inspect "$1" 2>/dev/null | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
 ${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); done`}`);
 
 /** Image → `repository@sha256:…`. An image that was loaded from a file has no digest. */
 export function parseDigests(stdout: string, images: readonly string[]): Map<string, string> {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   return new Map(
     images.flatMap((image, at) => {
       const repository = repositoryOfImage(image);

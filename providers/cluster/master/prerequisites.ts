@@ -2,7 +2,7 @@
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { partLines, partWord } from "../host/facts.ts";
-import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type ImageTool, imageShell, isImageName } from "./images.ts";
 
 export interface MachineLacks {
@@ -35,7 +35,7 @@ const calledPackages = new Set([
  * @param pod the kubelet's image for pod sandboxes; CRI-O ignores it, and uses the one in its own configuration
  */
 export const machineProbe = (images: readonly string[], pod = ""): string =>
-  scriptInParts(`rpms=$(rpm -qa 2>/dev/null)
+  withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
 if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
 ${imageShell}
 ${sh`sandbox=${pod}; set -- ${images}`}
@@ -66,7 +66,7 @@ const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
  * @throws Refusal when the answer to `machineProbe` is not whole
  */
 export function parseMissing(stdout: string, listed: string, images: readonly string[]): MissingSoftware {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");
   const there = new Set(packagesIn(partLines(parts.get("packages"))).flatMap(({ name, exact }) => [name, exact]));
   const wanted = ({ name, exact }: InstalledPackage): string => (ofOpenShift.test(name) ? exact : name);

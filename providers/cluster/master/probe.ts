@@ -1,7 +1,7 @@
 /** What is asked of a host in one go, as a script that answers in parts. */
 import { quote } from "../../formats/text/quote.ts";
 import { etcdQuestions, etcdShell } from "../etcd/shell.ts";
-import { scriptInParts } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../paths.ts";
 import { authorityShell } from "./ca-shell.ts";
@@ -48,7 +48,7 @@ export const mostFinishedLines = 1000;
 
 /** Everything a master knows of itself: files, static pods, its etcd member, its API, its services. Reads only. */
 export function masterProbe(options: { address: string; backupDirectory: string }): string {
-  return scriptInParts(`${identityProbe}${apiPortShell}${listenersShell}
+  return withFramedOutput(`${identityProbe}${apiPortShell}${listenersShell}
 # a name server that is away must not hold up everything else
 part full-name timeout 2 hostname -f
 part addresses hostname -I
@@ -94,4 +94,4 @@ fi`);
 }
 
 /** An application node: flannel's file and service. */
-export const nodeProbe = (): string => scriptInParts(`${identityProbe}${flannelProbe}`);
+export const nodeProbe = (): string => withFramedOutput(`${identityProbe}${flannelProbe}`);

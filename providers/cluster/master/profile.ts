@@ -3,7 +3,7 @@ import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { partText, partWord } from "../host/facts.ts";
-import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
 import type { ConfiguredFiles, ItemFiles } from "./configured-files.ts";
 import { imageShell } from "./images.ts";
@@ -45,7 +45,7 @@ export function hashOfSecret(bytes: Buffer): string {
 }
 
 export function profileProbe({ certificates, secrets, images }: ProfileQuery): string {
-  return scriptInParts(`${secretHashShell}
+  return withFramedOutput(`${secretHashShell}
 ${onlyCertificatesShell}
 certificates_of() { only_certificates <"$1"; }
 each_file() { kind=$1 read=$2 n=0; shift 2; for path; do [ ! -f "$path" ] || part "$kind:$n" "$read" "$path"; n=$((n + 1)); done; }
@@ -59,7 +59,7 @@ part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-op
 }
 
 export function parseProfile(stdout: string, query: ProfileQuery): ProfileFacts | Unknown {
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   if (!parts.has("package")) return { unknown: "its answer was cut off" };
   const read = <T>(kind: string, names: readonly string[], parse: (text: string) => T | undefined): Record<string, T> =>
     Object.fromEntries(

@@ -10,7 +10,7 @@ import {
   type ReturningMaster,
   type UncleanedHost,
   hostNamesOf,
-  logInsOf,
+  loginsOf,
   removedMembers,
   retiredMasters,
 } from "../model/change-hosts.ts";
@@ -128,7 +128,7 @@ export function changeOf(
 }
 
 /** The ledger in which nothing is worked on. */
-export const withNothingOpen = (ledger: Ledger): Ledger =>
+export const withoutOpenOperations = (ledger: Ledger): Ledger =>
   updateOperations(ledger, ({ operation }) => (operation.state === "open" ? { state: "waiting" } : undefined));
 
 /** The ledger in which these masters are being retired, without a decision. For questions, never for a whole run. */
@@ -149,5 +149,5 @@ export function withNamesOf(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const ofLeft = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
   const named = withField(ledger, "names", { ...ofLeft(fieldOf(ledger, "names")), ...hostNamesOf(change) });
-  return withField(named, "logIn", { ...ofLeft(fieldOf(ledger, "logIn")), ...logInsOf(change) });
+  return withField(named, "logIn", { ...ofLeft(fieldOf(ledger, "logIn")), ...loginsOf(change) });
 }

@@ -1,7 +1,7 @@
 /** What Preflight decides for a run, and what its parts decide from. */
 import type { Refusal } from "../../formats/text/refusal.ts";
-import type { Judgement } from "../model/check-result.ts";
-import type { Change, Foothold, World } from "../model/world.ts";
+import type { PreflightResult } from "../model/check-result.ts";
+import type { Change, RemainingReference, World } from "../model/world.ts";
 import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./ledger.ts";
 
 export interface DecisionFacts {
@@ -22,9 +22,9 @@ export interface Decision {
   readonly refusals: readonly Refusal[];
   /** Inherited operations that may be unfinished. If the change is refused, these may be the cause. */
   readonly unclear: readonly Refusal[];
-  readonly remarks: Partial<Pick<Judgement, "notes" | "left">>;
+  readonly remarks: Partial<Pick<PreflightResult, "notes" | "left">>;
   /** The leaving masters that the cluster no longer knows, with the places that still list them as masters. */
-  readonly named: Readonly<Record<string, readonly Foothold[]>>;
+  readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
   /** Masters that are not touched any more: name → why. */
   readonly over: Readonly<Record<string, string>>;
   /** The leaving nodes that still have their Nodes. */
@@ -50,7 +50,7 @@ export const noDecision: Decision = {
 };
 
 /** What the decision about each kind of operation starts from. */
-export interface Situation {
+export interface DecisionInput {
   readonly ledger: Ledger;
   readonly world: World;
   /** The declared hosts. Returning masters are set apart once they are decided. */
@@ -64,5 +64,5 @@ export interface Situation {
 }
 
 /** The operation once nothing is due for it. A host that does not answer may still need an edit. */
-export const settleOperation = <T extends Operation>(operation: T, { hasSilentHosts }: Situation): T =>
+export const settleOperation = <T extends Operation>(operation: T, { hasSilentHosts }: DecisionInput): T =>
   hasSilentHosts ? { ...operation, state: "waiting", followUp: true } : { ...operation, state: "done" };

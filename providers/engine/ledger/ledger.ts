@@ -158,8 +158,7 @@ export const isReturn = (operation: Operation | undefined): operation is ReturnO
   operation?.direction === "in" && "wasOut" in operation;
 
 /** A run may have finished the host's own part, and an administrator may have changed the host since. */
-export const mustStartNothing = ({ inherited, followUp }: Operation): boolean =>
-  inherited === true || followUp === true;
+export const forbidsStarts = ({ inherited, followUp }: Operation): boolean => inherited === true || followUp === true;
 
 /** One field of every record that has it. */
 export const fieldOf = <K extends keyof HostRecord>(

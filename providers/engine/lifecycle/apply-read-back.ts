@@ -21,13 +21,13 @@ export interface FreshPlan {
 
 /** Why the hosts do not show that the step was done; undefined: they do. */
 export const reasonUndone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
-  isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).unproved?.(step, world, change);
+  isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
 /** Seconds to wait for a step's effect: a command that was cut off here may go on running on the host. */
 function patienceFor(step: Step, lost: unknown, chain: Chain): number {
   // if a load balancer's answer was lost, no command is under way on the master itself
   const isOwn = unknownOutcomes(lost).some(({ host }) => host === step.host);
-  return (isOwn ? actionOf(step, chain).patience : undefined) ?? 10;
+  return (isOwn ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }
 
 /**

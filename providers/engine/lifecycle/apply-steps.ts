@@ -1,7 +1,7 @@
 /** Carries out a plan, stage by stage, and reports its progress. */
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { runWithFaults } from "../../remote/fault-injection/inject.ts";
-import { Harm } from "../../remote/host/errors.ts";
+import { FatalHostError } from "../../remote/host/errors.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
 import type { StepPlace } from "../../remote/record/run-record.ts";
@@ -14,7 +14,7 @@ import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
 import type { StepRecord } from "./resource-definition.ts";
 import { type Session, type StepContext, actionOf } from "./session.ts";
-import { permitChange } from "./step-context.ts";
+import { requireChangeAllowed } from "./step-context.ts";
 
 /** Updated while the plan runs, so that whoever catches a failure knows how far it came. */
 export interface StepProgress {
@@ -73,9 +73,9 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
 /** @throws what keeps the run from going on with other hosts */
 async function requireHostAtFault(context: StepContext, error: unknown): Promise<void> {
   // pulumi is gone, or the lock, or the record: that is no fault of the host
-  await permitChange(context);
+  await requireChangeAllowed(context);
   context.session.record.require();
-  if (error instanceof Harm || error instanceof Interrupted) throw error;
+  if (error instanceof FatalHostError || error instanceof Interrupted) throw error;
 }
 
 /** Carries out one step, and reports its start and end. */
@@ -175,7 +175,7 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
   const action = actionOf(step, context.session.chain);
   return context.session.step(
     async () => {
-      await permitChange(context);
+      await requireChangeAllowed(context);
       const work = async () => {
         const result = await context.session.driver.apply(context, step);
         return typeof result === "object" && result !== null ? result : undefined;

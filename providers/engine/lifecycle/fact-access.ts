@@ -8,7 +8,7 @@ import { stayingAs } from "../model/change-hosts.ts";
 import type { Change, CollectFacts, ExtraFacts, World } from "../model/world.ts";
 import type { Clock, ProbeContext, Probes } from "./probes.ts";
 
-export interface LookAccess extends ProbeContext {
+export interface FactSource extends ProbeContext {
   readonly driver: { readonly probes: Probes; readonly clock: Clock };
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
@@ -17,7 +17,7 @@ export interface LookAccess extends ProbeContext {
 export type FactCollectors = Readonly<
   Record<
     ExtraFacts,
-    (session: LookAccess, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
+    (session: FactSource, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
   >
 >;
 
@@ -26,7 +26,7 @@ export const answeringMasters = (world: World, change: Change): [name: string, a
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
 
 /** The master through which the cluster is queried; undefined if the cluster's API did not answer. */
-export function masterToQuery(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
+export function masterToQuery(session: FactSource, world: World, change: Change): RemoteHost | undefined {
   const [through] = isReachable(world.cluster) ? answeringMasters(world, change) : [];
   return through && session.host(...through);
 }
@@ -40,7 +40,7 @@ export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string)
 
 /** Runs a probe on several hosts. A host that has just failed to answer is not tried again, which would cost a time-out. */
 export async function probeHosts<T extends object>(
-  session: LookAccess,
+  session: FactSource,
   world: World,
   hosts: HostAddresses,
   probe: (host: RemoteHost, name: string) => Promise<T | Unreachable | undefined>,

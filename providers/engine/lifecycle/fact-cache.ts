@@ -32,15 +32,15 @@ import {
   stayingHosts,
   undeclaredLeaving,
 } from "../model/change-hosts.ts";
-import { withDeclaredNames, withSeenNames } from "../model/host-names.ts";
+import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
 import { withLeavingNodes } from "../model/nodes.ts";
-import { isAtRest, isLeftInCluster, nobodyEverLeft, nobodyLeaves, usesFlannel } from "../model/planner.ts";
+import { hasNoOperations, isLeftInCluster, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
 import { balancerProbeOptions } from "../model/pools.ts";
 import { leavingPatterns } from "../model/search-patterns.ts";
 import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../model/world.ts";
-import type { FactCollectors, LookAccess } from "./fact-access.ts";
+import type { FactCollectors, FactSource } from "./fact-access.ts";
 import type { Probes } from "./probes.ts";
 
 /** Seconds for which facts are reused, unless a step outdates them. */
@@ -80,8 +80,8 @@ function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: strin
   return changes === "members" ? of === "member" : changes !== "cluster" && host === stepHost;
 }
 
-export class CachedLooks {
-  readonly #session: LookAccess;
+export class FactCache {
+  readonly #session: FactSource;
   readonly #collectors: FactCollectors;
   readonly #seen = new Map<string, { at: number; seen: Promise<object>; source: FactsSource }>();
   readonly #nodesSeen = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
@@ -94,7 +94,7 @@ export class CachedLooks {
   /** How often facts were forgotten. */
   #outdatings = 0;
 
-  constructor(session: LookAccess, collectors: FactCollectors) {
+  constructor(session: FactSource, collectors: FactCollectors) {
     this.#session = session;
     this.#collectors = collectors;
   }
@@ -140,7 +140,7 @@ export class CachedLooks {
     const observed = this.#fresh(key, () => this.#observe(change, begun));
     const [seenBefore, nodes] = await Promise.all([observed, this.#nodesFor(change, asks, observed)]);
     const first = { ...seenBefore, nodes };
-    const named = withSeenNames(first, change);
+    const named = withObservedNames(first, change);
     const left = filterKeys(
       leavingHosts(change),
       (name, host) => begun.has(name) && isLeftInCluster(first, withLeaving(named, { [name]: host })),
@@ -149,7 +149,7 @@ export class CachedLooks {
       ...first,
       ...(await derived(JSON.stringify(left), () => this.#withLeft(change, first, left))),
     };
-    const known = withSeenNames(base, change);
+    const known = withObservedNames(base, change);
     const collect: CollectFacts = (extra) =>
       derived(
         extra,
@@ -188,7 +188,7 @@ export class CachedLooks {
       this.#cluster(change),
       this.#probes.local(this.#session),
     ]);
-    const known = withSeenNames({ hosts, cluster: firstCluster }, change);
+    const known = withObservedNames({ hosts, cluster: firstCluster }, change);
     const isNew = Object.keys(now).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
     // its pods are listed by the name of its Node
     const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : firstCluster, known);
@@ -249,12 +249,12 @@ export class CachedLooks {
     const matter =
       asks.includes("allNodes") ||
       asks.includes("undeclared") ||
-      !isAtRest(change) ||
-      (!nobodyEverLeft(change) && usesFlannel(await observed));
+      !hasNoOperations(change) ||
+      (!noHostEverLeft(change) && usesFlannel(await observed));
     if (!matter) return {};
     // the search for the leaving hosts is part of the same command, and needs the names that they report
-    const world = nobodyLeaves(change) ? undefined : { ...(await observed), nodes: {} };
-    const retiring = world ? leavingPatterns(world, withLeavingNodes(withSeenNames(world, change))) : [];
+    const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
+    const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
     return this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness, retiring);
   }
 

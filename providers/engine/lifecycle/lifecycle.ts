@@ -7,8 +7,8 @@ import type * as pulumi from "@pulumi/pulumi";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, manualLineOf, messageOf, refusalTexts, unlessRefused } from "../../formats/text/refusal.ts";
-import { changeOf, withNamesOf, withNothingOpen } from "../ledger/change.ts";
+import { Refusal, manualLineOf, messageOf, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { changeOf, withNamesOf, withoutOpenOperations } from "../ledger/change.ts";
 import { noDecision } from "../ledger/decision.ts";
 import {
   type Ledger,
@@ -16,26 +16,26 @@ import {
   fieldOf,
   isReturn,
   listOperations,
-  mustStartNothing,
+  forbidsStarts,
   withField,
 } from "../ledger/ledger.ts";
-import { type Judgement, joinJudgements } from "../model/check-result.ts";
+import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
 import { changeToPlan } from "../model/declared-hosts.ts";
 import { withoutForeignMachines } from "../model/foreign-machines.ts";
-import { withSeenNames } from "../model/host-names.ts";
+import { withObservedNames } from "../model/host-names.ts";
 import {
   type Inputs,
   type Outputs,
   addressesOfInput,
   resourceLabel,
-  textListIn,
-  textMapIn,
+  asStringList,
+  asStringMap,
   withoutHosts,
 } from "../model/inputs.ts";
-import { isAtRest } from "../model/planner.ts";
+import { hasNoOperations } from "../model/planner.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
-import { countedNoun } from "../pages/layout.ts";
+import { pluralize } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../pages/steps.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
@@ -53,7 +53,7 @@ import {
   keptOutputs,
   pendingSteps,
   refusalOfUnshownEdit,
-  shownFiles,
+  plannedFileHashes,
   stepsInHand,
 } from "./outcome.ts";
 import type { LocalProbes } from "./probes.ts";
@@ -106,7 +106,7 @@ export class Lifecycle {
   /** Plans and shows; what is refused is a failure of the check. Nothing is touched. */
   async check(olds: Inputs, { preview, ...news }: Inputs): Promise<pulumi.dynamic.CheckResult> {
     const kind = this.#kind;
-    const wrong = Object.entries(textMapIn(news[kind.list])).filter(([, value]) => typeof value !== "string");
+    const wrong = Object.entries(asStringMap(news[kind.list])).filter(([, value]) => typeof value !== "string");
     if (wrong.length > 0 || Object.prototype.toString.call(news[kind.list]) !== "[object Object]")
       return {
         inputs: news,
@@ -116,19 +116,19 @@ export class Lifecycle {
     session.pages.previews = preview === true;
     let inputs = news;
     try {
-      if (kind.list in olds) session.learn(kind.learns?.(olds, session.learnt) ?? {});
+      if (kind.list in olds) session.learn(kind.sharedFacts?.(olds, session.learnt) ?? {});
       const { ledger, world, change, judgement } = await this.#judged(
         () => this.#ledgerToCheck(olds, news),
         olds,
         news,
       );
       this.#pages.judged(this.#label(news), judgement);
-      const changed = kind.judge === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
+      const changed = kind.checkChange === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
       const refusals = [...judgement.refusals, ...changed, ...(kind.refuses?.(change, olds, session.learnt) ?? [])];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.learn({ checked: [...session.learnt.checked, this.#label(news)] });
-      inputs = { ...news, ...this.#stored(ledger, world, change), ...kind.carry?.(world, change, news, olds) };
-      session.learn(kind.learns?.(inputs, session.learnt) ?? {});
+      inputs = { ...news, ...this.#stored(ledger, world, change), ...kind.storedFacts?.(world, change, news, olds) };
+      session.learn(kind.sharedFacts?.(inputs, session.learnt) ?? {});
       if (this.#isLast && hasUnrecordedEnd(ledger) && !this.#isDue(olds, inputs)) inputs["due"] = ["record the end"];
       const isDue = kind.always !== true || "due" in inputs || this.#isDue(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
@@ -138,7 +138,8 @@ export class Lifecycle {
       // The inputs are the same, but steps are due: there is drift, or a later resource has undone this one's work, as a
       // blocked drain does when it puts server lines back.
       const isUnchanged = kind.always !== true && !this.#isDue(olds, inputs);
-      const repairs = isUnchanged && (this.#pages.log.command.plansDrift || !isAtRest(changeToPlan(kind, change)));
+      const repairs =
+        isUnchanged && (this.#pages.log.command.plansDrift || !hasNoOperations(changeToPlan(kind, change)));
       if (repairs && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       if (this.#isLast) {
         const before = this.#hostsBefore(olds, inputs);
@@ -149,7 +150,7 @@ export class Lifecycle {
           if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
         } else if (!this.differs(olds, inputs)) await this.#showEnd(this.#changeOf(ledger, news), olds, inputs);
       }
-      const files = shownFiles(isDue ? steps : []);
+      const files = plannedFileHashes(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -195,7 +196,7 @@ export class Lifecycle {
   #stored(checked: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
     const { decision } = session.learnt;
-    const bound = decision && this.#kind.bind?.(world, change, decision);
+    const bound = decision && this.#kind.recordObserved?.(world, change, decision);
     const ledger = withNamesOf(bound ?? checked, change);
     if (bound) session.learn({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
     return Object.keys(ledger.hosts).length === 0 ? {} : { ledger };
@@ -215,7 +216,7 @@ export class Lifecycle {
   /** Looks at the hosts; another machine at a leaving host's address counts as unreachable. */
   async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.look(wanted, undefined, [...(this.#kind.asks ?? []), ...more]);
+    const { world, change } = await session.look(wanted, undefined, [...(this.#kind.extraFacts ?? []), ...more]);
     const { known, lines } = session.learnt;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }
@@ -225,7 +226,7 @@ export class Lifecycle {
     ask: () => Ledger | Promise<Ledger>,
     olds: Inputs,
     news: Inputs,
-  ): Promise<{ ledger: Ledger; world: World; change: Change; judgement: Judgement }> {
+  ): Promise<{ ledger: Ledger; world: World; change: Change; judgement: PreflightResult }> {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
     const more = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
@@ -245,16 +246,16 @@ export class Lifecycle {
     }
   }
 
-  #judgement(world: World, change: Change, before: HostAddresses | undefined): Judgement {
+  #judgement(world: World, change: Change, before: HostAddresses | undefined): PreflightResult {
     const kind = this.#kind;
-    const nothing: Judgement = { refusals: [], passing: [], notes: [] };
-    if (kind.judge === undefined) return nothing;
+    const nothing: PreflightResult = { refusals: [], passing: [], notes: [] };
+    if (kind.checkChange === undefined) return nothing;
     const decision = this.#session().learnt.decision ?? noDecision;
     const { refusals, over, remarks } = decision;
     // any other refusal would be about the wrong host
     if (refusals.length > 0) return { ...nothing, refusals };
-    const judged = kind.judge(world, change, before && withoutHosts(before, over), decision);
-    return joinJudgements([remarks, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
+    const judged = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
+    return mergeCheckResults([remarks, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
   }
 
   /** Would an update follow from the inputs alone? `differs` adds the pending steps. */
@@ -265,7 +266,7 @@ export class Lifecycle {
   #changed(olds: Inputs, news: Inputs): boolean {
     const kind = this.#kind;
     const isOther = (key: string): boolean => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]);
-    return [kind.list, ...(kind.also ?? [])].some(isOther) || this.#unseen(olds, news).length > 0;
+    return [kind.list, ...(kind.updateOn ?? [])].some(isOther) || this.#unseen(olds, news).length > 0;
   }
 
   #unseen(olds: Inputs, news: Inputs): ListedOperation[] {
@@ -283,13 +284,13 @@ export class Lifecycle {
   }
 
   differs(olds: Outputs, news: Inputs): boolean {
-    const pending = textListIn(olds["pending"]);
+    const pending = asStringList(olds["pending"]);
     const [before, now] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
     // what a reversed operation has left undone will never be done
     const isReversed = openReturnsIn(now).length > 0 || hasReplacedOperation(before, now);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
-    this.#showNotes(textListIn(olds["notes"]), now);
-    return this.#changed(olds, news) || pending.length > 0 || textListIn(news["due"]).length > 0;
+    this.#showNotes(asStringList(olds["notes"]), now);
+    return this.#changed(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
   }
 
   /**
@@ -305,11 +306,13 @@ export class Lifecycle {
     if (isUpdated && !this.#pages.previews) return false;
     const [last, now] = [storedLedger(kind, olds), storedLedger(kind, news)];
     const { world, change } = await this.#look(this.#changeOf(now, news));
-    const before = isAtRest(change) ? change : withSeenNames(world, this.#changeOf(withNothingOpen(last), olds));
-    const notes = this.#pages.previews ? unlessRefused(() => kind.notes?.(world, before, olds)) : [];
+    const before = hasNoOperations(change)
+      ? change
+      : withObservedNames(world, this.#changeOf(withoutOpenOperations(last), olds));
+    const notes = this.#pages.previews ? undefinedIfRefused(() => kind.notes?.(world, before, olds)) : [];
     this.#showNotes(notes ?? [], now);
     const renews = kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
-    if (!renews || isUpdated || !isAtRest(change) || unreachableIn(world).length > 0) return false;
+    if (!renews || isUpdated || !hasNoOperations(change) || unreachableIn(world).length > 0) return false;
     const facts = Object.entries(await this.#facts(world, change, news, olds));
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
   }
@@ -374,9 +377,9 @@ export class Lifecycle {
         throw new Error(
           `the steps were carried out and the hosts still show undone: ${failed.map(stepLabel).join("; ")}`,
         );
-      const isDue = !isAtRest(wanted) && this.#isDue(olds, news);
-      const unanswered = Object.entries(kind.unanswered?.(after.world) ?? {}).filter(
-        ([host]) => isDue || host in textMapIn(olds["left"]),
+      const isDue = !hasNoOperations(wanted) && this.#isDue(olds, news);
+      const unanswered = Object.entries(kind.unreachableHosts?.(after.world) ?? {}).filter(
+        ([host]) => isDue || host in asStringMap(olds["left"]),
       );
       const left = hostsLeftBehind(unanswered, undone, progress.left);
       const notDone = steps.filter((step) => step.host in left && !progress.done.has(step));
@@ -385,7 +388,7 @@ export class Lifecycle {
           news,
           this.#pages.log.showsAll
             ? `proved; ${commandsSent(steps, before, session.connections)}`
-            : `${countedNoun(progress.done.size, "step")} done and proved`,
+            : `${pluralize(progress.done.size, "step")} done and proved`,
         );
       for (const [host, why] of Object.entries(left)) {
         this.#now(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${why}`);
@@ -404,7 +407,7 @@ export class Lifecycle {
         ...keptOutputs(kind, news, olds),
         ...(await this.#facts(after.world, after.change, news, olds)),
         ...kind.remember?.(progress.records, olds, back),
-        ...(kind.unanswered === undefined ? {} : { left }),
+        ...(kind.unreachableHosts === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
         record,
         unreachable: [],
@@ -429,7 +432,7 @@ export class Lifecycle {
   /** After an error the outputs keep their last values: a bug here is reported, and must not stop a retirement. */
   async #facts(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
-      return { ...this.#kind.facts?.(world, change, inputs, before) };
+      return { ...this.#kind.liveOutputs?.(world, change, inputs, before) };
     } catch (error) {
       if (!(error instanceof Refusal)) await this.#tellFault(inputs, error);
       return {};
@@ -451,23 +454,24 @@ export class Lifecycle {
       const withPending = (undone: readonly string[]): Outputs => ({
         ...filterKeys(props, (key) => key !== "notes"),
         ...superseded,
-        pending: [...new Set([...textListIn(props["pending"]), ...lost, ...undone])],
+        pending: [...new Set([...asStringList(props["pending"]), ...lost, ...undone])],
       });
       if (this.#pages.log.command.plansDrift) return withPending([]);
       // who left is remembered, and nothing is planned for it
-      const wanted = this.#changeOf(withNothingOpen(storedLedger(kind, props)), props);
-      const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
+      const wanted = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
+      const asks =
+        kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
         this.#pages.changed(this.#label(props), `drift: ${drift}`);
-      for (const [host, why] of Object.entries(textMapIn(props["left"])))
+      for (const [host, why] of Object.entries(asStringMap(props["left"])))
         this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${why}`);
       if (this.#isLast) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);
       const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props, props);
-      const carried = kind.carry?.(world, change, props, props) ?? {};
+      const carried = kind.storedFacts?.(world, change, props, props) ?? {};
       return {
         ...withPending(steps.map(stepLabel)),
         ...facts,
@@ -486,7 +490,7 @@ export class Lifecycle {
 /** An operation that may start something must not stay open after the run that finishes it. */
 const hasUnrecordedEnd = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
-    ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustStartNothing(operation),
+    ({ operation }) => operation.state === "open" && operation.direction === "in" && !forbidsStarts(operation),
   );
 
 const openReturnsIn = (ledger: Ledger): string[] =>

@@ -4,7 +4,7 @@ import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts
 import { Refusal } from "../../formats/text/refusal.ts";
 import { olderKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
-import { type Inputs, type Outputs, textMapIn } from "../model/inputs.ts";
+import { type Inputs, type Outputs, asStringMap } from "../model/inputs.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
@@ -24,8 +24,12 @@ const renewedKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreac
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
 /** The new inputs and the last known facts; inputs that are no longer declared are dropped. */
-export const keptOutputs = ({ also = [] }: Pick<ResourceKind, "also">, news: Inputs, olds: Outputs): Outputs => ({
-  ...filterKeys(olds, (key) => !renewedKeys.has(key) && !also.includes(key)),
+export const keptOutputs = (
+  { updateOn = [] }: Pick<ResourceKind, "updateOn">,
+  news: Inputs,
+  olds: Outputs,
+): Outputs => ({
+  ...filterKeys(olds, (key) => !renewedKeys.has(key) && !updateOn.includes(key)),
   ...news,
 });
 
@@ -136,7 +140,7 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
 }
 
 /** The hash of each file that these steps edit; of one that is edited twice, both. */
-export function shownFiles(steps: readonly Step[]): Record<string, string> {
+export function plannedFileHashes(steps: readonly Step[]): Record<string, string> {
   const edits = steps.flatMap((step) => editsOfStep(step).map(({ before }) => ({ host: step.host, ...before })));
   const byFile = groupBy(edits, ({ host, path }) => `${host}:${path}`);
   return Object.fromEntries([...byFile].map(([file, some]) => [file, some.map(({ sha256 }) => sha256).join(" ")]));
@@ -144,7 +148,7 @@ export function shownFiles(steps: readonly Step[]): Record<string, string> {
 
 /** Refuses an edit that `check` did not show, or whose file has changed since. */
 export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
-  const files = textMapIn(inputs["files"]);
+  const files = asStringMap(inputs["files"]);
   for (const edit of editsOfStep(step)) {
     const planned = files[`${step.host}:${edit.before.path}`];
     if (planned?.split(" ").includes(edit.before.sha256) === true) continue;

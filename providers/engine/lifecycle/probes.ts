@@ -1,11 +1,11 @@
 /** Every fact that a run collects, as one interface. The `Driver` of a session implements it. */
-import type { RoomFacts } from "../../cluster/api/capacity-facts.ts";
-import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
+import type { CapacityFacts } from "../../cluster/api/capacity-facts.ts";
+import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { SdnFacts } from "../../cluster/api/sdn.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
-import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
+import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { Credential } from "../../cluster/credentials/table.ts";
 import type { MemberAddress, MemberSurvey } from "../../cluster/etcd/member-survey.ts";
@@ -82,14 +82,14 @@ export interface ClusterProbes {
   /** @param nodes hosts whose pods are listed */
   cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
   /** @param jobs also lists the unfinished Jobs */
-  budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<BudgetFacts | Unknown>;
+  budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<PdbFacts | Unknown>;
   /** @param room without it, the volumes are listed on their own */
-  storage(host: RemoteHost, room: RoomFacts | undefined): Promise<StorageFacts | Unknown>;
+  storage(host: RemoteHost, room: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
   secretCertificates(host: RemoteHost): Promise<CertificateList | Unknown>;
   pendingRequests(host: RemoteHost): Promise<PendingRequests | Unknown>;
-  capacity(host: RemoteHost): Promise<RoomFacts | Unknown>;
+  capacity(host: RemoteHost): Promise<CapacityFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Objects that still refer to the hosts being retired. */
   clusterLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<ClusterLeftovers | Unreachable>;
@@ -121,7 +121,7 @@ export interface InventoryProbes {
 export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
   /** A host's verified archives that hold a CA, the newest first. */
-  archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]>;
+  archivedAuthorities(folder: string, host: string): Promise<ArchivedCa[]>;
   /** Whether the transcript in this folder shows that the last `up` did not reach its end. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: StoredFile): Promise<ArchiveState>;

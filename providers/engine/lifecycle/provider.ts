@@ -4,7 +4,7 @@
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { settingsFrom } from "../../formats/settings.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { checkedKeys } from "./outcome.ts";
@@ -77,7 +77,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       const [olds, news] = [unhideProperties(stored), unhideProperties(checked)];
       if (await provider.hasOutdatedOutputs(olds, news)) return { changes: true };
       // An unreadable state is refused by the check. It must not fail the refresh that precedes `destroy`.
-      return { changes: unlessRefused(() => provider.differs(olds, news)) ?? true };
+      return { changes: undefinedIfRefused(() => provider.differs(olds, news)) ?? true };
     },
     create: async (inputs: Inputs) => ({
       id: kind.type.toLowerCase(),
@@ -125,7 +125,7 @@ interface Checked {
 /** The list of masters is shown once, by Preflight; the other resources hide their inputs. */
 const hiddenKeys = (kind: ResourceKind): readonly string[] => [
   ...rememberedKeys,
-  ...(kind.judge === undefined ? [kind.list, ...(kind.also ?? [])] : []),
+  ...(kind.checkChange === undefined ? [kind.list, ...(kind.updateOn ?? [])] : []),
 ];
 
 /** Inputs that `check` adds, and the resource's own URN. */

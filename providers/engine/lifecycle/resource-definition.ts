@@ -4,11 +4,11 @@ import type { Settings } from "../../formats/settings.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { Decision } from "../ledger/decision.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import type { Judgement } from "../model/check-result.ts";
-import type { LearntFacts } from "../model/shared-facts.ts";
+import type { PreflightResult } from "../model/check-result.ts";
+import type { SharedFacts } from "../model/shared-facts.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, RemovalPlan, World } from "../model/world.ts";
-import type { PartBrief } from "../pages/outline.ts";
+import type { PartSummary } from "../pages/outline.ts";
 import type { DeclaredKind } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
@@ -26,25 +26,25 @@ export interface StepRecord {
  */
 export interface ResourceDefinition<I = object, O = object> extends DeclaredKind<I> {
   /** The inputs, besides `list`, whose change is an update. */
-  readonly also?: readonly string[];
+  readonly updateOn?: readonly string[];
   /** The outputs, besides the inputs and `record`. */
   readonly outputs?: readonly string[];
   /** The resource takes part in a node's retirement: only while the Node exists, or until it has done so once. */
   readonly retiresNodes?: "while the Node is there" | "until done";
   /** The extra facts that the resource needs. */
-  readonly asks?: readonly ExtraFacts[];
+  readonly extraFacts?: readonly ExtraFacts[];
   /** Returns the steps that are still due. It is pure. */
   plan(world: World, change: Change, inputs: I): Step[];
   /** The plan does not follow from the facts. It is carried out at every create and update, as a fresh backup is. */
   readonly always?: boolean;
   /** Summarizes the steps for the resource's line in the plan. */
-  readonly brief?: (steps: readonly Step[], world: World, change: Change) => PartBrief;
+  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
   /** The actions for the resource's own kinds of steps. Its plan may use those of others too. */
   readonly actions?: Partial<StepActions>;
   /** The plans that remove leaving hosts. Preflight tries them, and a host is retired once all are empty. */
   removals?(settings: Settings): readonly Omit<RemovalPlan, "type">[];
   /** The outputs that follow from the facts. One that is left out keeps its last value. */
-  facts?(world: World, change: Change, inputs: I, before: Partial<O>): Partial<O>;
+  liveOutputs?(world: World, change: Change, inputs: I, before: Partial<O>): Partial<O>;
   /** These outputs are the stack's too, so an idle `up` renews them. After a return, MasterReturn has the earlier ones. */
   readonly renewsOutputs?: "always" | "until a return";
   /** The outputs that follow from the steps' records. @param back masters that are no longer retired */
@@ -57,9 +57,9 @@ export interface ResourceDefinition<I = object, O = object> extends DeclaredKind
 export interface DecidesRun<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
   /** Checks whether the operations are allowed. */
-  judge(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): Judgement;
+  checkChange(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): PreflightResult;
   /** Adds the identities, egress IPs and dependents that an accepted change has seen to the ledger. */
-  bind(world: World, change: Change, decision: Decision): Ledger;
+  recordObserved(world: World, change: Change, decision: Decision): Ledger;
 }
 
 /** The outputs of the two backup resources refer to files on this machine. */
@@ -72,17 +72,17 @@ export interface KeepsFiles<O = object> {
 
 /** LoadBalancerPool stores facts among its inputs, because it needs them once the hosts no longer show them. */
 export interface StoresFacts<I = object> {
-  carry(world: World, change: Change, news: I, olds: Partial<I>): Partial<I>;
+  storedFacts(world: World, change: Change, news: I, olds: Partial<I>): Partial<I>;
   /** What later resources of the run have to know about these inputs. */
-  learns(inputs: I, learnt: LearntFacts): Partial<LearntFacts>;
+  sharedFacts(inputs: I, learnt: SharedFacts): Partial<SharedFacts>;
 }
 
 /** FlannelNetwork works on all nodes. */
 export interface VisitsNodes<I = object> {
   /** Refusals that only follow from this resource's own state. */
-  refuses(change: Change, olds: Partial<I>, learnt: LearntFacts): Refusal[];
+  refuses(change: Change, olds: Partial<I>, learnt: SharedFacts): Refusal[];
   /** The nodes that could not be queried and are left for the next run, with the reason. */
-  unanswered(world: World): Readonly<Record<string, string>>;
+  unreachableHosts(world: World): Readonly<Record<string, string>>;
 }
 
 /** Any resource, as the lifecycle sees it. */

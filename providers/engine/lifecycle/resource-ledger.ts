@@ -3,7 +3,7 @@
  * ones are those that it works on in this run.
  */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { withNothingOpen, withRetirements } from "../ledger/change.ts";
+import { withoutOpenOperations, withRetirements } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
 import { type Ledger, type ListedOperation, listOperations, updateOperations, withField } from "../ledger/ledger.ts";
 import { parseLedger } from "../ledger/parse.ts";
@@ -74,6 +74,6 @@ export function ledgerForResource(turn: Turn, olds: Inputs): Ledger {
 /** For a run that leaves out Preflight: only the resource's own list shows who is to leave. */
 export const ledgerWithoutDecision = (kind: Kind, olds: Inputs, news: Inputs): Ledger =>
   withRetirements(
-    withField(withNothingOpen(storedLedger(kind, olds)), "lines", {}),
+    withField(withoutOpenOperations(storedLedger(kind, olds)), "lines", {}),
     withoutHosts(addressesOfInput(olds[kind.list]), addressesOfInput(news[kind.list])),
   );

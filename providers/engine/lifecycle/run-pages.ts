@@ -11,7 +11,7 @@ import {
   stayingMasters,
   staysAs,
 } from "../model/change-hosts.ts";
-import { type Judgement, type MasterFault, formatFault } from "../model/check-result.ts";
+import { type PreflightResult, type MasterFault, formatFault } from "../model/check-result.ts";
 import { findMasterFaults } from "../model/health/health.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";
@@ -75,7 +75,7 @@ export class RunPages {
 
   judged(
     label: string,
-    { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: Judgement,
+    { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: PreflightResult,
   ): void {
     for (const fault of degraded) this.detail(label, `degraded: ${formatFault(fault)}`);
     if (degraded.length > 0) this.#degraded = degraded;
@@ -95,12 +95,12 @@ export class RunPages {
 
   /** @param due will the steps be done? A resource that takes backups may find that out later */
   planned(
-    { type, beside, brief }: Pick<PlannedPart, "type" | "beside" | "brief">,
+    { type, beside, summarize }: Pick<PlannedPart, "type" | "beside" | "summarize">,
     label: string,
     steps: readonly Step[],
     due: boolean,
   ): void {
-    this.#parts.push({ type, beside, label, steps, due, open: [], ...(brief === undefined ? {} : { brief }) });
+    this.#parts.push({ type, beside, label, steps, due, open: [], ...(summarize === undefined ? {} : { summarize }) });
   }
 
   /** Marks a resource as due although its inputs are the same: it has pending steps. */

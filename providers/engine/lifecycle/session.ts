@@ -22,17 +22,17 @@ import {
   leavingMasters,
   leavingMembers,
   leavingNodes,
-  logInsOf,
+  loginsOf,
   rejoiningMasters,
   returningHosts,
   stayingAs,
 } from "../model/change-hosts.ts";
-import { type LearntFacts, nothingLearnt } from "../model/shared-facts.ts";
+import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
 import type { Change, ChangeBasis, ExtraFacts, World } from "../model/world.ts";
 import type { KindsOfStack } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
-import { CachedLooks, type ChangedFacts } from "./fact-cache.ts";
+import { FactCache, type ChangedFacts } from "./fact-cache.ts";
 import { Interruption } from "./interruption.ts";
 import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
@@ -77,9 +77,9 @@ export interface StepAction<Name extends keyof Steps> {
   /** Which cached facts the step outdates; by default all. */
   readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
   /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
-  readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
+  readonly whyUnverified?: (step: Step<Name>, world: World, change: Change) => string | undefined;
   /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
-  readonly patience?: number;
+  readonly settleSeconds?: number;
 }
 
 export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
@@ -94,7 +94,7 @@ export type AuditRecord = Pick<RunRecord, keyof RunRecord>;
 export interface StepContext {
   readonly session: Session;
   readonly change: Change;
-  readonly learnt: LearntFacts;
+  readonly learnt: SharedFacts;
   /** One line of progress, shown under the resource's name. */
   readonly say: (text: string) => void;
 }
@@ -127,8 +127,8 @@ export class Session {
   /** The name of this run's set of backups. */
   readonly set: string;
   readonly #made = currentMoment();
-  #learnt = nothingLearnt;
-  readonly #looks: CachedLooks;
+  #learnt = noSharedFacts;
+  readonly #looks: FactCache;
   #lock: Promise<ClusterLock> | undefined;
   readonly #once = new Map<string, Promise<unknown>>();
   readonly #only: RunSubject["only"];
@@ -139,7 +139,7 @@ export class Session {
 
   constructor(chain: Chain, settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.chain = chain;
-    this.#looks = new CachedLooks(this, chain.collectors);
+    this.#looks = new FactCache(this, chain.collectors);
     this.settings = settings;
     this.#driver = driver;
     this.#only = only;
@@ -164,10 +164,10 @@ export class Session {
     this.#driver = { ...this.#driver, probes: { ...this.#driver.probes, ...probes } };
   }
 
-  get learnt(): LearntFacts {
+  get learnt(): SharedFacts {
     return this.#learnt;
   }
-  learn(more: Partial<LearntFacts>): void {
+  learn(more: Partial<SharedFacts>): void {
     this.#learnt = { ...this.#learnt, ...more };
   }
 
@@ -181,24 +181,24 @@ export class Session {
     return this.connections.host({ name, address, logIn: ownLogInOf(this.settings, name) ?? this.#logIns[name] });
   }
 
-  /** @see CachedLooks.forget */
+  /** @see FactCache.forget */
   forget(changes?: ChangedFacts): void {
     this.#looks.forget(changes);
   }
 
-  /** @see CachedLooks.at */
+  /** @see FactCache.at */
   async look(
     change: Change,
     begun?: ReadonlySet<string>,
     asks?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
-    Object.assign(this.#logIns, logInsOf(change));
+    Object.assign(this.#logIns, loginsOf(change));
     const result = await withTiming("look", (asks ?? []).join(), () => this.#looks.at(change, begun, asks));
     this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
     return result;
   }
 
-  /** @see CachedLooks.hosts */
+  /** @see FactCache.hosts */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
     return this.#looks.hosts(hosts);
   }

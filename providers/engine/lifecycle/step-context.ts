@@ -13,7 +13,7 @@ import { nodeNameOf } from "../model/identity.ts";
 import type { StepContext } from "./session.ts";
 
 /** A host of the change by its name, wherever it is declared. */
-export function hostOfChange(context: StepContext, name: string): RemoteHost {
+export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   const { inventory } = context.change.settings;
   const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
   if (address === undefined) throw new Error(`no host of the name ${name} is declared`);
@@ -21,7 +21,7 @@ export function hostOfChange(context: StepContext, name: string): RemoteHost {
 }
 
 /** Asked before every change on a host: pulumi is alive, and the lock is ours. */
-export const permitChange = (context: StepContext): Promise<void> => context.session.permit(context.change);
+export const requireChangeAllowed = (context: StepContext): Promise<void> => context.session.permit(context.change);
 
 /**
  * Asks until the answer is `done`; meanwhile it reports what was `seen` every 15 s.
@@ -29,7 +29,7 @@ export const permitChange = (context: StepContext): Promise<void> => context.ses
  * @param every seconds between two questions, or a function of the number of pauses so far
  * @throws Error with `what` and the last answer
  */
-export async function waitForAnswer<T>(
+export async function pollUntilDone<T>(
   context: StepContext,
   what: string,
   seconds: number,
@@ -72,7 +72,7 @@ export async function queryPods(context: StepContext, host: string, node: string
 }
 
 async function queryCluster(context: StepContext, host: string, probe: string, part: string): Promise<ClusterFacts> {
-  const stdout = await askForOutput(context, host, probe, "asking the cluster", 90);
+  const stdout = await queryOutput(context, host, probe, "asking the cluster", 90);
   const facts = withDeclaredNames(clusterFacts(stdout, [part]), context.change);
   if (facts.unknown.length > 0)
     throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
@@ -99,7 +99,7 @@ export async function applyEdit(
 
 /** Stopped and disabled, and read back: `systemctl` says success for units that start again at once. */
 export async function disableService(context: StepContext, name: string, unit: string): Promise<void> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   await host.run(`${unitCommand("disable --now", unit)} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
   const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
   const { stdout } = await host.ask(`${unitCommand("is-active", unit)}; ${unitCommand("is-enabled", unit)}`, options);
@@ -108,12 +108,12 @@ export async function disableService(context: StepContext, name: string, unit: s
 }
 
 /** What a read-only script prints on a host, whatever its exit status. @param deadline seconds */
-export async function askForOutput(
+export async function queryOutput(
   context: StepContext,
   host: string,
   script: string,
   what: string,
   deadline: number,
 ): Promise<string> {
-  return (await hostOfChange(context, host).ask(script, { what, deadline, ok: "any" })).stdout;
+  return (await remoteHostOf(context, host).ask(script, { what, deadline, ok: "any" })).stdout;
 }

@@ -1,10 +1,10 @@
 /** At which address and port the API answers through a haproxy. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { bracketed, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { bracketIpv6, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "../../formats/haproxy/binds.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "./change-hosts.ts";
 import { identityAtBalancer } from "./pools.ts";
 
@@ -22,9 +22,9 @@ export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
   const isOnMaster = isMasterAddress(address, change);
   if (api !== undefined || !isReachable<BalancerFacts>(usual) || (apiAnswers(usual) && !isOnMaster)) return usual;
   const hosts = stayingMasters(change).map((name) => identityAtBalancer(usual, name, change));
-  const binds = unlessRefused(() => bindsFor(usual.config, hosts)) ?? [];
-  const names = unlessRefused(() => sniNamesFor(usual.config, hosts)) ?? [];
-  const usualPlace = `${bracketed(address)}:${usualApiPort}`;
+  const binds = undefinedIfRefused(() => bindsFor(usual.config, hosts)) ?? [];
+  const names = undefinedIfRefused(() => sniNamesFor(usual.config, hosts)) ?? [];
+  const usualPlace = `${bracketIpv6(address)}:${usualApiPort}`;
   const bindsUsual = binds.some((bind) => isBoundAt(bind, usualPlace));
   if (bindsUsual && apiAnswers(usual)) return usual;
   const others: (T & BalancerFacts)[] = [];
@@ -52,7 +52,7 @@ function boundPlaces(binds: readonly Bind[], sniNames: readonly string[], ownAdd
   const places = binds.flatMap((bind) => {
     // an address that comes from the environment cannot be asked for as it is written
     const isNamed = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
-    return bind.port === undefined ? [] : `${bracketed(isNamed ? bind.address : ownAddress)}:${bind.port}`;
+    return bind.port === undefined ? [] : `${bracketIpv6(isNamed ? bind.address : ownAddress)}:${bind.port}`;
   });
   const ports = [...new Set(binds.flatMap(({ port }) => port ?? []))];
   return [

@@ -116,7 +116,7 @@ export const retiredNodeBindings = selector(({ lost }) => lost?.node);
 export const hostNamesOf = selector(({ names }) => names);
 export const recordedDependents = selector(({ dependents }) => dependents);
 export const uncleanedHosts = selector(({ uncleaned }) => uncleaned);
-export const logInsOf = selector(({ logIn }) => logIn);
+export const loginsOf = selector(({ logIn }) => logIn);
 
 const operationKinds = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();
 

@@ -1,9 +1,9 @@
 /** The result of one of Preflight's checks, and the faults of a master that it can report. */
 import type { HostAddresses } from "../../formats/facts.ts";
-import { Refusal, Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Change, World } from "./world.ts";
 
-export interface Judgement {
+export interface PreflightResult {
   /** Empty: the change may be done. */
   readonly refusals: readonly Refusal[];
   /** Refusals that may pass by themselves within a minute: an API that a killed run was restarting. */
@@ -22,10 +22,14 @@ export interface Judgement {
   readonly degraded?: readonly MasterFault[];
 }
 
-export type PreflightCheck = (world: World, change: Change, before: HostAddresses | undefined) => Partial<Judgement>;
+export type PreflightCheck = (
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+) => Partial<PreflightResult>;
 
 /** The results of several checks as one, in their order. */
-export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<Judgement> => ({
+export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({
   refusals: parts.flatMap(({ refusals = [] }) => refusals),
   passing: parts.flatMap(({ passing = [] }) => passing),
   notes: parts.flatMap(({ notes = [] }) => notes),
@@ -36,14 +40,14 @@ export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<J
   degraded: parts.flatMap(({ degraded = [] }) => degraded),
 });
 
-export const trueUnlessRefused = (ask: () => boolean): boolean => unlessRefused(ask) ?? true;
+export const trueUnlessRefused = (ask: () => boolean): boolean => undefinedIfRefused(ask) ?? true;
 
-export function refusalsFrom(ask: () => unknown): Refusal[] {
+export function catchRefusals(ask: () => unknown): Refusal[] {
   try {
     ask();
     return [];
   } catch (error) {
-    if (error instanceof Unanswered) return [];
+    if (error instanceof FactsUnavailable) return [];
     if (error instanceof Refusal) return [error];
     throw error;
   }

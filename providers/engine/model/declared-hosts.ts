@@ -7,7 +7,7 @@ import {
   keepsBalancer,
   leavingHostNames,
   leavingHosts,
-  logInsOf,
+  loginsOf,
   returningHosts,
   stayingHosts,
 } from "./change-hosts.ts";
@@ -31,7 +31,7 @@ interface DeclaredEntry {
 
 /** Every declared host: its role, its name, and its entry. */
 export function declaredEntries(change: Change): [role: string, name: string, DeclaredEntry][] {
-  const withSsh = (address: string, name: string) => ({ address, sshAddress: logInsOf(change)[name]?.sshAddress });
+  const withSsh = (address: string, name: string) => ({ address, sshAddress: loginsOf(change)[name]?.sshAddress });
   const { nodes, loadBalancers, etcd } = change.settings;
   const byRole = {
     masters: mapValues(withRole({ ...stayingHosts(change), ...returningHosts(change) }, "master"), withSsh),
@@ -47,7 +47,7 @@ export function declaredEntries(change: Change): [role: string, name: string, De
 /** The declared host that has this one's name or address now. A host that keeps another role does not succeed itself. */
 export function successorOf(name: string, change: Change): Successor | undefined {
   const addresses = new Set(
-    [leavingHosts(change)[name]?.address ?? name, logInsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
+    [leavingHosts(change)[name]?.address ?? name, loginsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
   );
   for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
     if (other === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;

@@ -7,8 +7,8 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { leavesAs, leavingHosts, leavingNodes, retiredNodeBindings, retiringHosts } from "./change-hosts.ts";
-import { differingMachine } from "./identity.ts";
-import { hasMember, membersFitting, stayingEtcd } from "./members.ts";
+import { describeMachineChange } from "./identity.ts";
+import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, RememberedHosts, World } from "./world.ts";
 
@@ -33,7 +33,7 @@ interface MachineQuestion {
 function whyForeign(name: string, facts: MasterFacts, { world, change, known }: MachineQuestion): string | undefined {
   if (isLeavingNode(name, change)) return whyOtherNodeMachine(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
-  const other = differingMachine(facts.identity.machineId, known[name]?.machine);
+  const other = describeMachineChange(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
   if (!leavesAs(name, change, "master")) {
     // a removed member is never healthy
@@ -71,7 +71,7 @@ function whyOtherNodeMachine(
   change: Change,
 ): string | undefined {
   const at = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
-  const other = differingMachine(identity.machineId, retiredNodeBindings(change)[name]?.machine);
+  const other = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
   if (other !== undefined) return `${at}: ${other}`;
   // clones of one image share their machine id
   const called = nodesCalledLike(identity, world);
@@ -95,7 +95,7 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
   const list = stayingEtcd(world, change)?.etcd.members ?? [];
   const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
   return {
-    members: membersFitting(name, change, list).map(({ id }) => id),
+    members: matchingMembers(name, change, list).map(({ id }) => id),
     node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
     serves:
       isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),

@@ -22,7 +22,7 @@ import {
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
-import { differingMachine, hostsOfMembers, identityOf } from "./identity.ts";
+import { describeMachineChange, hostsOfMembers, identityOf } from "./identity.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
@@ -32,7 +32,7 @@ type HostsAndCluster = Pick<World, "hosts" | "cluster">;
  * Adds the other names and addresses of the change's hosts. A name that two hosts share identifies neither.
  * @param world its Nodes may have the cluster's names or the declared ones
  */
-export function withSeenNames(world: HostsAndCluster, change: Change): Change {
+export function withObservedNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
   const hosts = { ...allWithRole(change, "master", "etcd"), ...hostsOfMembers(change), ...returningMasters(change) };
   const identities = Object.entries(hosts).map(([name, address]) => ({
@@ -112,7 +112,7 @@ function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): Mas
   if (facts === undefined) return undefined;
   const isMaster =
     staysAs(name, change, "master") || leavesAs(name, change, "master") || name in returningMasters(change);
-  const isOther = differingMachine(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
+  const isOther = describeMachineChange(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
   return isOther || (isMaster && isEmptyMachine(facts)) ? undefined : facts;
 }
 

@@ -44,7 +44,7 @@ export const nodeNames = (names: readonly string[], change: KnownHosts): Record<
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));
 
 /** How a machine id differs from the known one; undefined if it does not. */
-export const differingMachine = (id: string, known: string | undefined): string | undefined =>
+export const describeMachineChange = (id: string, known: string | undefined): string | undefined =>
   known !== undefined && /^[0-9a-f]+$/.test(id) && id !== known
     ? `its machine id is ${id}, and was ${known}`
     : undefined;

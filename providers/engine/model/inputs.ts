@@ -3,10 +3,11 @@ import { addressOfInput } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 
-export const textMapIn = (value: unknown): Record<string, string> =>
+export const asStringMap = (value: unknown): Record<string, string> =>
   typeof value === "object" && value !== null ? (value as Record<string, string>) : {};
-export const textListIn = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
-export const addressesOfInput = (value: unknown): Record<string, string> => mapValues(textMapIn(value), addressOfInput);
+export const asStringList = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
+export const addressesOfInput = (value: unknown): Record<string, string> =>
+  mapValues(asStringMap(value), addressOfInput);
 export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<string, string> =>
   filterKeys(hosts, (name) => !(name in gone));
 

@@ -4,7 +4,7 @@ import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { hasRole, withRole } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
   rejoiningMasters,
@@ -57,7 +57,7 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
 }
 
 export const missingIn = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>
-  unlessRefused(() => missingEntries(texts, change)) ?? [];
+  undefinedIfRefused(() => missingEntries(texts, change)) ?? [];
 
 /** Masters that `[masters]` lacks, and those that `[etcd]` lacks as their members join; none if it is not understood. */
 export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>

@@ -1,14 +1,14 @@
 /** How a master that joins etcd, comes back or is adopted is written into the lists of members and masters. */
 import { applyPatch, structuredPatch } from "diff";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
-import { type HostIdentity, bracketed, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
+import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../../formats/etcd/conf.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, Unanswered, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, FactsUnavailable, withRefusalContext, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   adoptedMasters,
   allWithRole,
@@ -22,14 +22,14 @@ import {
   staysAs,
 } from "./change-hosts.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "./identity.ts";
-import { type ListEditor, editOfHostFile, fileEditStep, stayingMasterFacts } from "./planner.ts";
+import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } from "./planner.ts";
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
 /** The member as the host's own etcd.conf describes it. @throws Refusal when that is missing, or another host's */
 export function joiningMember(name: string, world: World, change: Change): NamedMember {
-  const conf = stayingMasterFacts(world, name).files.etcdConf;
-  return refusedAt(`${name}: ${masterPaths.etcdConf}`, () => {
+  const conf = requireMasterFacts(world, name).files.etcdConf;
+  return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
     if (conf === undefined) throw new Refusal("etcd-conf-missing", "it is not there; put it back from a backup");
     const member = ownMember(conf.text);
     const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? ""));
@@ -56,11 +56,11 @@ export function clientUrlBeside(
   // its certificate is valid for the member's name, and for the address
   const called = joiningMember(name, world, change).name;
   const isByName = !isIpLiteral(like.host) && isAddressOf(identityOf(name, change), called) && isHostName(called);
-  return `https://${isByName ? called : bracketed(stayingHosts(change)[name]?.address ?? name)}:${like.port || etcdPod.port}`;
+  return `https://${isByName ? called : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${like.port || etcdPod.port}`;
 }
 
 /** The masters whose members the lists are to have from now on. */
-export const comingMembers = (change: Change): string[] => [
+export const incomingMembers = (change: Change): string[] => [
   ...rejoiningMasters(change),
   ...adoptedMasters(change).filter((name) => staysAs(name, change, "etcd")),
 ];
@@ -117,12 +117,12 @@ export const isNodeRestored = (name: string, { cluster }: World, change: Change)
 export function undoByCopy(present: string, copies: readonly string[], without: (text: string) => string): string {
   if (without(present) !== present) return present;
   for (const copy of copies) {
-    const cut = unlessRefused(() => without(copy)) ?? copy;
+    const cut = undefinedIfRefused(() => without(copy)) ?? copy;
     if (cut === copy) continue;
     if (cut === present) return copy;
     const patch = structuredPatch("", "", cut, copy, "", "", { context: 1 });
     const merged = applyPatch(present, patch);
-    return merged !== false && unlessRefused(() => without(merged)) === present ? merged : present;
+    return merged !== false && undefinedIfRefused(() => without(merged)) === present ? merged : present;
   }
   return present;
 }
@@ -131,7 +131,7 @@ export function undoByCopy(present: string, copies: readonly string[], without: 
 export function keptTextsOf(host: string, path: string, { forReturn }: World): readonly string[] {
   const kept = forReturn?.kept[host];
   if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
-  throw new Unanswered(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
+  throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
 }
 
 /** How returning masters are put back into one kind of list. `add` is for what no kept copy restores. */
@@ -155,7 +155,7 @@ export function listReturnStep(
   if (file === undefined) return undefined;
   const names = Object.keys(withRole(returningHosts(change), role));
   const without = (text: string): string => names.reduce((now, name) => drop(now, name).text, text);
-  const copies = keptTextsOf(host, file.path, world).flatMap((copy) => unlessRefused(() => prepare(copy)) ?? []);
+  const copies = keptTextsOf(host, file.path, world).flatMap((copy) => undefinedIfRefused(() => prepare(copy)) ?? []);
   const edit = editOfHostFile(host, file, (text) =>
     names.reduce((now, name) => add(now, name), undoByCopy(prepare(text), copies, without)),
   );

@@ -9,7 +9,7 @@ import { hostAndPort } from "../../formats/etcd/conf.ts";
 import type { EndpointStatus, ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } from "./change-hosts.ts";
 import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "./identity.ts";
 import type { Change, World } from "./world.ts";
@@ -19,7 +19,7 @@ export function membersToSurvey(world: World, change: Change): Record<string, Me
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
   return mapValues(hosts, (address, name) => {
-    const member = unlessRefused(() => memberOfHost(name, change, listed));
+    const member = undefinedIfRefused(() => memberOfHost(name, change, listed));
     return member?.started === true ? { id: member.id, url: clientUrl(address) } : undefined;
   });
 }
@@ -34,7 +34,7 @@ export function stayingEtcd(world: World, change: Change): { host: string; etcd:
 }
 
 /** Every member that fits a host: by the exact host of its peer URL first, then by name. */
-export function membersFitting(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
+export function matchingMembers(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
   const identity = identityOf(name, change);
   const byUrl = members.filter((member) =>
     member.peerURLs.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? "")),
@@ -48,7 +48,7 @@ export function memberOfHost(
   change: KnownHosts,
   members: readonly ListedMember[],
 ): ListedMember | undefined {
-  const fitting = membersFitting(name, change, members);
+  const fitting = matchingMembers(name, change, members);
   if (fitting.length > 1)
     throw new Refusal(
       "member-ambiguous",
@@ -61,7 +61,7 @@ export function memberOfHost(
 /** Whether etcd lists a member of the host. @returns undefined when etcd cannot be asked */
 export function hasMember(name: string, world: World, change: Change): boolean | undefined {
   const view = stayingEtcd(world, change);
-  return view && membersFitting(name, change, view.etcd.members).length > 0;
+  return view && matchingMembers(name, change, view.etcd.members).length > 0;
 }
 
 /** The members of the staying hosts, by host name. */

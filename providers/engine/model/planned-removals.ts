@@ -1,7 +1,7 @@
 /** Which references to a leaving host the resources of this change will remove. */
 import { linesNaming } from "../../cluster/host/patterns.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { editsOfStep } from "../pages/steps.ts";
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
@@ -11,7 +11,7 @@ export type RemovalSteps = readonly { type: string; steps: readonly Step[] }[];
 
 /** A plan that is refused has no steps. */
 export const planRemovals = (world: World, change: Change): RemovalSteps =>
-  change.removals.map(({ type, plan }) => ({ type, steps: unlessRefused(() => plan(world, change)) ?? [] }));
+  change.removals.map(({ type, plan }) => ({ type, steps: undefinedIfRefused(() => plan(world, change)) ?? [] }));
 
 /** The resource that edits a file, and the lines that no longer match the pattern after its edit. */
 export function plannedRemoval(

@@ -3,7 +3,7 @@ import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
-import { Unanswered, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, withRefusalContext, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
 import {
   type KnownHosts,
@@ -17,7 +17,7 @@ import {
 } from "./change-hosts.ts";
 import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
-import { type Change, type Planner, type World, isAcceptedGone } from "./world.ts";
+import { type Change, type Planner, type World, isAcknowledgedGone } from "./world.ts";
 
 /** Runs a pure editor on a host's file, and puts host and path in front of its refusal. */
 export function editOfHostFile(
@@ -25,7 +25,7 @@ export function editOfHostFile(
   file: FileFacts,
   edit: (text: string) => string,
 ): FileReplacement | undefined {
-  const after = refusedAt(`${host}: ${file.path}`, () => edit(file.text));
+  const after = withRefusalContext(`${host}: ${file.path}`, () => edit(file.text));
   return after === file.text ? undefined : { before: file, after };
 }
 
@@ -87,7 +87,7 @@ export function editedList(
 }
 
 /** `put master-4 into NO_PROXY, take master-1 out`. */
-export const listEditInWords = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
+export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
   [
     ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${list}`]),
     ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${list}` : ""}`]),
@@ -96,51 +96,54 @@ export const listEditInWords = ({ added, dropped }: Omit<EditedList, "edit">, li
 /** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
 function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
-  throw new Unanswered(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, { about: name });
+  throw new FactsUnavailable(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, {
+    about: name,
+  });
 }
 
-export const stayingMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
+export const requireMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
 
 /** Undefined for a silent host that is acknowledged as gone, or out of the cluster: its Node, or else its member. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
-  if (isAcceptedGone(name, world, change)) return undefined;
+  if (isAcknowledgedGone(name, world, change)) return undefined;
   const isIn = leavesAs(name, change, "node")
-    ? answeredCluster(world).nodes.some((node) => node.name === name)
+    ? requireClusterFacts(world).nodes.some((node) => node.name === name)
     : hasMember(name, world, change) !== false;
   return isIn ? answeredFacts<MasterFacts>(name, facts) : undefined;
 }
 
-export function answeredCluster({ cluster }: World): ClusterFacts {
-  if (!isReachable(cluster)) throw new Unanswered(`the cluster could not be asked: ${cluster.unreachable}`);
-  if (cluster.unknown.length > 0) throw new Unanswered(`the cluster could not be asked: ${cluster.unknown.join("; ")}`);
+export function requireClusterFacts({ cluster }: World): ClusterFacts {
+  if (!isReachable(cluster)) throw new FactsUnavailable(`the cluster could not be asked: ${cluster.unreachable}`);
+  if (cluster.unknown.length > 0)
+    throw new FactsUnavailable(`the cluster could not be asked: ${cluster.unknown.join("; ")}`);
   return cluster;
 }
 
-export function answeredBalancer(world: World, change: Change, balancer: string): BalancerFacts {
+export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
   const facts = answeredFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
   const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
   if (facts.config.files.length === 0)
-    throw new Unanswered(`${balancer}: ${path} could not be read (${facts.filesSeen})`, { about: balancer });
+    throw new FactsUnavailable(`${balancer}: ${path} could not be read (${facts.filesSeen})`, { about: balancer });
   return facts;
 }
 
 export const usesFlannel = ({ hosts }: Pick<World, "hosts">): boolean =>
   Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
 
-export const nobodyLeaves = (change: Change): boolean => leavingHostNames(change).length === 0;
+export const noHostLeaves = (change: Change): boolean => leavingHostNames(change).length === 0;
 
 /** No host leaves, comes back or is completed after its scale-up, and no member joins. */
-export const isAtRest = (change: Change): boolean =>
-  nobodyLeaves(change) &&
+export const hasNoOperations = (change: Change): boolean =>
+  noHostLeaves(change) &&
   [...rejoiningMasters(change), ...adoptedMasters(change)].length === 0 &&
   !hasOperation(change, "return");
 
 /** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
-export const nobodyEverLeft = (change: Change): boolean =>
-  isAtRest(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
+export const noHostEverLeft = (change: Change): boolean =>
+  hasNoOperations(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
 
 /** Plans that do not ask what runs on the leaving hosts themselves. */
 export const clusterPlans = (change: Change): Planner[] =>
@@ -152,7 +155,7 @@ const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut
 /** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
-    const steps = unlessRefused(() =>
+    const steps = undefinedIfRefused(() =>
       plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
     );
     // a disabled server may be an administrator's doing, and a due restart means that the file is clean already

@@ -16,7 +16,7 @@ import { type FileEntry, hostServerEntries, serverEntries } from "../../formats/
 import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type HaproxySettings, type Settings, haproxiesIn } from "../../formats/settings.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
   allWithRole,
@@ -27,7 +27,7 @@ import {
 } from "./change-hosts.ts";
 import { identityOf } from "./identity.ts";
 import { leavingNodeNames } from "./nodes.ts";
-import { answeredBalancer, isAtRest } from "./planner.ts";
+import { requireBalancerFacts, hasNoOperations } from "./planner.ts";
 import type { Change, World } from "./world.ts";
 
 /** A host as this load balancer knows it: a name counts when all that it resolves to there is the host's own. */
@@ -95,7 +95,7 @@ export function serversBesideNodes(facts: BalancerFacts, change: Change): { sect
  * @param byMark ignore the state at run time, which may be an administrator's doing
  */
 export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
-  const facts = answeredBalancer(world, change, balancer);
+  const facts = requireBalancerFacts(world, change, balancer);
   const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
   return lines.some(
     (entry) => entry.marked || (!byMark && !entry.weightless && isMaintained(facts.stats ?? [], entry)),
@@ -106,7 +106,7 @@ export function isOutOfPool(world: World, change: Change, balancer: string, name
 export const mastersOutOfPools = (world: World, change: Change): string[] =>
   stayingMasters(change).flatMap((host) => {
     const out = haproxyNames(change).filter((name) =>
-      unlessRefused(() => isOutOfPool(world, change, name, host, isAtRest(change))),
+      undefinedIfRefused(() => isOutOfPool(world, change, name, host, hasNoOperations(change))),
     );
     return out.length === 0
       ? []

@@ -5,10 +5,10 @@ import { isAddressOf } from "../../formats/addresses.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { hasOperation, stayingMasters } from "./change-hosts.ts";
 import { hostsOfStayingMembers, identityOf } from "./identity.ts";
-import { nobodyEverLeft } from "./planner.ts";
+import { noHostEverLeft } from "./planner.ts";
 import { afterReturn, asJoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
 
@@ -32,7 +32,7 @@ export const isRestartUnderWay = (facts: MasterFacts): boolean =>
  * @param isEdited this run adds members to its configuration
  */
 export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
-  const configured = () => unlessRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
+  const configured = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
   const hosts = (facts.apiEtcdUrls ?? (isEdited ? configured() : undefined) ?? []).map(
     (url) => hostAndPort(url)?.host ?? "",
   );
@@ -46,7 +46,7 @@ export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited:
 
 /** A return does not finish a pending restart. These masters are restarted by the run after it. */
 export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
-  hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
+  hasOperation(change, "return") && change.settings.restart === "now" && !noHostEverLeft(afterReturn(change))
     ? stayingMasters(change).filter((host) => {
         const facts = ifReachable(world.hosts[host]);
         return facts !== undefined && isApiOlderThanConfig(facts);

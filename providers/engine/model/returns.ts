@@ -23,7 +23,7 @@ export const asJoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
 
 /** The archive that is still to be put back there. */
-export const archiveDue = (name: string, { forReturn }: World): MasterArchive | undefined =>
+export const pendingArchive = (name: string, { forReturn }: World): MasterArchive | undefined =>
   ifKnown(forReturn?.archives?.[name]);
 
 /** The old machine's member, while etcd lists it. */

@@ -4,7 +4,7 @@ import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
 import type { Decision } from "../ledger/decision.ts";
 import type { RememberedHosts } from "./world.ts";
 
-export interface LearntFacts {
+export interface SharedFacts {
   /** Undefined until Preflight has decided. */
   readonly decision: Decision | undefined;
   /** A resource has left a host behind for the next run. */
@@ -21,7 +21,7 @@ export interface LearntFacts {
   readonly checked: readonly string[];
 }
 
-export const nothingLearnt: LearntFacts = {
+export const noSharedFacts: SharedFacts = {
   decision: undefined,
   hasLeftBehind: false,
   known: {},

@@ -1,11 +1,11 @@
 /** The facts and the wanted change: all that a plan may know. */
-import type { RoomFacts } from "../../cluster/api/capacity-facts.ts";
-import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
+import type { CapacityFacts } from "../../cluster/api/capacity-facts.ts";
+import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { SdnFacts } from "../../cluster/api/sdn.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
-import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
+import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
@@ -35,9 +35,9 @@ export interface World {
   readonly inventory: InventoryFacts | Unreachable;
   readonly cluster: ClusterFacts | Unreachable;
   /** For unreachable leaving hosts: the certificate authorities in their verified archives, newest first. */
-  readonly archives?: Readonly<Record<string, readonly ArchivedAuthority[]>>;
+  readonly archives?: Readonly<Record<string, readonly ArchivedCa[]>>;
   /** PodDisruptionBudgets and what they may select on the hosts that leave. */
-  readonly budgets?: BudgetFacts | Unknown;
+  readonly budgets?: PdbFacts | Unknown;
   /** The cluster's volumes and their servers; absent when nobody asked, or nobody leaves. */
   readonly storage?: StorageFacts | Unknown;
   /** The egress IPs of Nodes and projects; absent when nobody asked, or no host's are needed. */
@@ -45,7 +45,7 @@ export interface World {
   /** The `sdn` pods; absent when nobody asked, or the cluster does not use OpenShift SDN. */
   readonly sdn?: SdnFacts | Unknown;
   /** What pods ask for and Nodes offer; absent when nobody asked, or nothing moves. */
-  readonly room?: RoomFacts | Unknown;
+  readonly room?: CapacityFacts | Unknown;
   /** Where server lines stand or stood, as the run has learnt it: for each load balancer. */
   readonly knownLines?: Readonly<Record<string, KnownLines>>;
   /** Who still names the hosts that leave; absent when nobody asked, or nobody leaves. */
@@ -138,7 +138,7 @@ export type Planner = (world: World, change: Change) => Step[];
  * Where a host that the cluster no longer knows is still named as a master: among the API's server lines, or in the
  * inventory's groups of masters. Anywhere else its name and address may be another host's by now.
  */
-export type Foothold = "server" | "group";
+export type RemainingReference = "server" | "group";
 
 /** The plan by which a resource removes the traces of leaving hosts. */
 export interface RemovalPlan {
@@ -147,17 +147,17 @@ export interface RemovalPlan {
   /** Traces on the leaving host vanish with it; traces in the cluster stay until they are removed. */
   readonly from: "the cluster" | "the host";
   /** A host that the cluster no longer knows is removed by this plan only while it has this foothold. */
-  readonly foothold?: Foothold;
+  readonly foothold?: RemainingReference;
   readonly plan: Planner;
 }
 
 /** A leaving host that cannot be reached, and that an acknowledged risk says is gone: its own steps are skipped. */
-export const isAcceptedGone = (name: string, world: World, change: Change): boolean =>
+export const isAcknowledgedGone = (name: string, world: World, change: Change): boolean =>
   !isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`);
 
 /** A host that is gone is not drained, unless it is a node whose kubelet still works. */
-export const isBeyondDraining = (name: string, world: World, change: Change): boolean =>
-  isAcceptedGone(name, world, change) &&
+export const cannotBeDrained = (name: string, world: World, change: Change): boolean =>
+  isAcknowledgedGone(name, world, change) &&
   !(isLeavingNode(name, change) && ifReachable(world.cluster)?.nodes.some((node) => node.name === name && node.ready));
 
 /** The risk that lets a run go on without a member that is to stay. */

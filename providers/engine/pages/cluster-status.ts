@@ -2,7 +2,7 @@
 import { type ObservedMember, quorumState as etcdStanding } from "../../cluster/etcd/quorum.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   adoptedMasters,
   allWithRole,
@@ -17,7 +17,7 @@ import { cordonedMasters, findMasterFaults } from "../model/health/health.ts";
 import { observedMembers, stayingEtcd } from "../model/members.ts";
 import { isLeavingNode } from "../model/nodes.ts";
 import type { Change, World } from "../model/world.ts";
-import { countedNoun, shortNames } from "./layout.ts";
+import { pluralize, shortNames } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
@@ -68,16 +68,16 @@ export function standingNow(world: World, change: Change): string {
   const unschedulable = cordoned.length === masters.length ? "all" : shortNames(cordoned, masters).join(", ");
   const cordons = cordoned.length === 0 ? "" : ` (${unschedulable} cordoned)`;
   const nodes = ifReachable(world.cluster)?.nodes ?? [];
-  const parts = [`${masters.length - degraded} of ${countedNoun(masters.length, "master")} ready${cordons}`];
+  const parts = [`${masters.length - degraded} of ${pluralize(masters.length, "master")} ready${cordons}`];
   if (etcd !== undefined) parts.push(`etcd ${healthyOf(etcd)} healthy`);
   if (nodes.length > 0)
-    parts.push(`${nodes.filter((node) => node.ready).length} of ${countedNoun(nodes.length, "node")} ready`);
+    parts.push(`${nodes.filter((node) => node.ready).length} of ${pluralize(nodes.length, "node")} ready`);
   return parts.join(", ");
 }
 
 export function etcdNow(world: World, change: Change): readonly ObservedMember[] | undefined {
   const view = stayingEtcd(world, change);
-  return view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  return view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
 }
 
 const healthyOf = (members: readonly ObservedMember[]): string =>

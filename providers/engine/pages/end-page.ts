@@ -2,7 +2,7 @@
 import { formatDuration } from "../../formats/text/duration.ts";
 import { ownCommand } from "../../formats/text/own-command.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
-import { countedNoun, firstItems, labelledItems } from "./layout.ts";
+import { pluralize, firstItems, labelledItems } from "./layout.ts";
 
 export interface RunEnd {
   /** Names: who left by this run, who was adopted. */
@@ -51,12 +51,12 @@ export function endPage(end: RunEnd): string {
     ...inState(end.joined ?? [], "in etcd again"),
     ...inState(end.returned ?? [], "back"),
   ];
-  const otherwise = adopted.length > 0 ? `${countedNoun(adopted.length, "master")} adopted` : "mended what had changed";
+  const otherwise = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "mended what had changed";
   const who = done.join("; ") || otherwise;
   const followUp = summarizeFollowUp(reports);
   const behind = Object.entries(leftBehind).map(([host, why]) => `${host}: ${why}`);
   return [
-    `${who}: ${countedNoun(steps, "step")} in ${formatDuration(seconds)}`,
+    `${who}: ${pluralize(steps, "step")} in ${formatDuration(seconds)}`,
     `  ${standing}`,
     ...degradedLines(end.degraded ?? []),
     ...labelledItems("not well", troubles),

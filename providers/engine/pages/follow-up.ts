@@ -2,8 +2,8 @@
 import type { CredentialHandling, RetiredAs, Rotation } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
-import { countedNoun } from "./layout.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
+import { pluralize } from "./layout.ts";
 
 export interface HostReport {
   readonly findings: readonly Finding[];
@@ -22,17 +22,17 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const findings = reports.flatMap((report) => report.findings).filter(({ isHarmless }) => !isHarmless);
   const places = [...groupBy(findings, ({ what }) => what)].map(([what, some]) => {
     const hosts = new Set(some.flatMap(({ on }) => (on === "the cluster" ? [] : [on])));
-    return hosts.size === 0 ? what : `${what} on ${countedNoun(hosts.size, "host")}`;
+    return hosts.size === 0 ? what : `${what} on ${pluralize(hosts.size, "host")}`;
   });
   const credentials = records.flatMap((record) => (record.reachable ? credentialsToHandle(record) : []));
   const byVerb = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
   const gone = records.filter(({ reachable }) => !reachable).length;
   const tasks = [
-    ...[...byVerb].map(([verb, some]) => `${verb} ${countedNoun(some.length, "credential")}`),
+    ...[...byVerb].map(([verb, some]) => `${verb} ${pluralize(some.length, "credential")}`),
     ...(gone === 0
       ? []
       : [`wipe the ${gone === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
-    ...(places.length === 0 ? [] : [`edit ${firstOfList(places, 1)}`]),
+    ...(places.length === 0 ? [] : [`edit ${truncatedList(places, 1)}`]),
     ...(records.some(({ notSwept }) => notSwept.length > 0) ? ["search the places that were skipped"] : []),
   ];
   const hasDisk = records.some(({ as }) => as !== "staying master");

@@ -51,7 +51,7 @@ export function shortNames(names: readonly string[], among: readonly string[] = 
   return names.map((name) => (isUnique ? first(name) : name));
 }
 
-export const countedNoun = (n: number, singular: string, plural = `${singular}s`): string =>
+export const pluralize = (n: number, singular: string, plural = `${singular}s`): string =>
   `${n} ${n === 1 ? singular : plural}`;
 
 /** `2026-11-24 02:00 UTC`, of a time in ISO 8601. */

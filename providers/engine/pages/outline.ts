@@ -1,7 +1,7 @@
 /** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { balancerTurns } from "../lifecycle/declared-resources.ts";
 import {
   adoptedMasters,
@@ -24,12 +24,12 @@ import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import { retiredWhen } from "../model/returns.ts";
 import { scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
-import { type Change, type World, isAcceptedGone } from "../model/world.ts";
+import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
 import { nodesInChange, standingAfter } from "./cluster-status.ts";
-import { countedNoun, shortNames } from "./layout.ts";
+import { pluralize, shortNames } from "./layout.ts";
 
 /** What a resource does, for the page: a word or two, and on what. */
-export interface PartBrief {
+export interface PartSummary {
   readonly what: string;
   readonly on: string;
 }
@@ -43,7 +43,7 @@ export interface PlannedPart {
   /** What is due besides, in words: a host that was left behind, and that nobody could ask since. */
   readonly open?: readonly string[];
   /** Sums up all steps of the type; without it, the first step's title is shown. */
-  readonly brief?: (steps: readonly Step[], world: World, change: Change) => PartBrief;
+  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
 }
 
 export interface Plan {
@@ -66,7 +66,7 @@ export interface Plan {
 
 /** What resources of one type do. */
 export interface OutlinePart {
-  readonly brief: PartBrief;
+  readonly brief: PartSummary;
   readonly steps: readonly Step[];
   readonly open: readonly string[];
   readonly seconds: number;
@@ -125,7 +125,8 @@ function howToGoBack({ world, change }: Plan, leaving: readonly string[]): strin
   if (hasOperation(change, "nodeRemoval")) return "a deleted Node comes back only by a scale-up";
   if (leaving.length === 0) return "";
   const masters = leaving.filter((name) => leavesAs(name, change, "master"));
-  if (masters.some((name) => isAcceptedGone(name, world, change))) return "going back takes that machine, or a new one";
+  if (masters.some((name) => isAcknowledgedGone(name, world, change)))
+    return "going back takes that machine, or a new one";
   if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
   const isByKey = leaving.every((name) => staysAs(name, change, "master"));
   return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
@@ -149,7 +150,7 @@ export const dependentsInChange = (change: Change): string[] => [
 /** A warning for each master that is gone: on its disk it is still a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
   leavingMasters(change)
-    .filter((name) => isAcceptedGone(name, world, change))
+    .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
       (name) =>
         `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
@@ -165,13 +166,13 @@ export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "bef
       .filter((name) => !now.includes(name) && !isLeavingNode(name, change)),
   );
   const hostsNaming = (name: string): string =>
-    hostsInBrief(
+    formatHosts(
       steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
       change,
     );
   return [...groupBy(earlier, hostsNaming)].map(
     ([hosts, names]) =>
-      `${firstOfList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
+      `${truncatedList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
   );
 }
 
@@ -195,7 +196,7 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   ];
   if (all.length > 0) return all.join(". ");
   const stays = stayingMasters(change);
-  if (before === undefined) return `Adopt ${countedNoun(stays.length, "master")}: nothing is changed but the backups`;
+  if (before === undefined) return `Adopt ${pluralize(stays.length, "master")}: nothing is changed but the backups`;
   return "Mend what is not as it was left";
 }
 
@@ -214,11 +215,11 @@ function nodesHeadline(change: Change): string[] {
     const address = leavingNodes(change)[only]?.address ?? "";
     return [`Retire the node ${only} (${address})${isRenamed(only) ? `, which is the ${nodeOf(only)}` : ""}`];
   }
-  const short = hostsInBrief(names, change).split(", ");
+  const short = formatHosts(names, change).split(", ");
   const items = names.map((name, at) => `${short[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
   let most = mostNodesListed;
-  while (most > 1 && firstOfList(items, most).length > longestNodeList) most -= 1;
-  return [`Retire ${names.length} nodes: ${firstOfList(items, most)}`];
+  while (most > 1 && truncatedList(items, most).length > longestNodeList) most -= 1;
+  return [`Retire ${names.length} nodes: ${truncatedList(items, most)}`];
 }
 
 function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {
@@ -228,7 +229,7 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
   return lines.map((some): OutlinePart => {
     const [steps, open] = [some.flatMap((part) => part.steps), some.flatMap((part) => part.open ?? [])];
     const [first = ""] = [...steps.map(({ title }) => title), ...open];
-    const brief = (steps.length > 0 ? some[0]?.brief?.(steps, world, change) : undefined) ?? {
+    const brief = (steps.length > 0 ? some[0]?.summarize?.(steps, world, change) : undefined) ?? {
       what: "go on",
       on: first,
     };
@@ -276,7 +277,7 @@ const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (ste
   });
 
 /** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
-export const hostsInBrief = (names: readonly string[], change: Change): string =>
+export const formatHosts = (names: readonly string[], change: Change): string =>
   shortNames(
     [...new Set(names)],
     Object.keys({
@@ -288,7 +289,7 @@ export const hostsInBrief = (names: readonly string[], change: Change): string =
     }),
   ).join(", ");
 
-export function stepHostsInBrief(steps: readonly Step[], change: Change): string {
+export function formatStepHosts(steps: readonly Step[], change: Change): string {
   const hosts = steps.map(({ host }) => host);
-  return hostsInBrief(hosts, change);
+  return formatHosts(hosts, change);
 }

@@ -1,6 +1,6 @@
 /** The page of a refused change, shown instead of its plan. */
 import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts } from "../../formats/text/refusal.ts";
-import { countedNoun } from "./layout.ts";
+import { pluralize } from "./layout.ts";
 
 /** The most reasons that are shown; with many hosts one cause may give hundreds. Any with a risk is shown too. */
 const mostReasons = 12;
@@ -13,7 +13,7 @@ export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly 
   // the line to paste must be complete, and must not accept what the page does not show
   const shown = reasons.filter(({ risks }, at) => at < mostReasons || risks.length > 0);
   const hidden = reasons.length - shown.length;
-  const more = hidden > 0 ? [`  … and ${countedNoun(hidden, "more reason")}`] : [];
+  const more = hidden > 0 ? [`  … and ${pluralize(hidden, "more reason")}`] : [];
   const [only = ""] = refusalTexts(shown);
   const page =
     reasons.length === 1

@@ -1,7 +1,7 @@
 /** The endpoint of a host's etcd, from the manifest of its static pod (vendor's 5.2.1.2). */
 import { parse } from "yaml";
 import { type HostIdentity, isAddressOf } from "../addresses.ts";
-import { withRecentResults } from "../collections.ts";
+import { memoizeRecent } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
@@ -22,7 +22,7 @@ export function probeEndpoints(yaml: string): string[] {
 }
 
 /** The words of the probe's command; one that a shell runs (`sh -c "etcdctl --endpoints …"`) is split at its blanks. */
-const probeCommand = withRecentResults(16, (yaml): readonly string[] => {
+const probeCommand = memoizeRecent(16, (yaml): readonly string[] => {
   const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
   const etcd = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
   const command = arrayOrEmpty(propertyOf(propertyOf(propertyOf(etcd, "livenessProbe"), "exec"), "command"));

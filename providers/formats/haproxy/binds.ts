@@ -1,5 +1,5 @@
 /** Where clients reach the servers: which `bind` leads to which section. */
-import { type HostIdentity, bracketed, canonicalAddress } from "../addresses.ts";
+import { type HostIdentity, bracketIpv6, canonicalAddress } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { HaproxyConfig } from "./edit.ts";
@@ -40,7 +40,7 @@ export const isBoundAt = (bind: Bind, api: string): boolean =>
 
 /** `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9` */
 export const bindInWords = ({ address, port, file, line }: Bind): string =>
-  `${escapeControls(bracketed(address))}:${port ?? ""} in ${file} line ${line}`;
+  `${escapeControls(bracketIpv6(address))}:${port ?? ""} in ${file} line ${line}`;
 
 /** Names by which those frontends tell TLS connections apart, as clients send them; in file order. */
 export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {

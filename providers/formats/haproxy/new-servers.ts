@@ -1,5 +1,5 @@
 /** Server lines for a master that no pool has yet, written like those of the other masters. */
-import { type HostIdentity, bracketed, canonicalAddress, hostApiPort, isIpLiteral } from "../addresses.ts";
+import { type HostIdentity, bracketIpv6, canonicalAddress, hostApiPort, isIpLiteral } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -89,7 +89,7 @@ function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly 
     body.slice(0, name?.start),
     freeServerName(server.name, of, host, new Set(pool.map((other) => other.name))),
     body.slice(name?.end, address?.start),
-    `${bracketed(host.addresses[0] ?? host.name)}${port}`,
+    `${bracketIpv6(host.addresses[0] ?? host.name)}${port}`,
     body.slice(address?.end, words.at(-1)?.end),
   ].join("");
 }

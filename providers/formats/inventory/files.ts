@@ -1,9 +1,9 @@
 /** Several files that are one inventory, read together and in Ansible's order. */
 import type { HostIdentity } from "../addresses.ts";
-import { refusedAt } from "../text/refusal.ts";
+import { withRefusalContext } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
 import { namesOfHost } from "./model/host-names.ts";
-import { type HostDeclaration, type VariablesBeside, inventoryForm, nothingBeside } from "./model/inventory.ts";
+import { type HostDeclaration, type VarsFiles, inventoryForm, noVarsFiles } from "./model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 
 /** A file by its path, whose ending says how it is read, and its text. */
@@ -26,11 +26,11 @@ export interface Inventories {
   /** What all of them declare; each declaration knows its file where there are several. */
   readonly inventory: { readonly hosts: readonly HostDeclaration[] };
   readonly resolved: ResolvedInventory;
-  readonly beside: VariablesBeside;
+  readonly beside: VarsFiles;
 }
 
 /** @throws Refusal naming the line, and the file where there are several */
-export const readInventories = (texts: readonly NamedText[], beside: VariablesBeside = nothingBeside): Inventories =>
+export const readInventories = (texts: readonly NamedText[], beside: VarsFiles = noVarsFiles): Inventories =>
   joinInventories(
     texts.map((text) => readInventoryPart(text, texts.length > 1)),
     beside,
@@ -39,7 +39,7 @@ export const readInventories = (texts: readonly NamedText[], beside: VariablesBe
 /** @throws Refusal as `readInventories` does */
 export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boolean): InventoryPart {
   const read = () => readInventory(text, inventoryForm({ path, text }));
-  const file = isOneOfSeveral ? refusedAt(path, read) : read();
+  const file = isOneOfSeveral ? withRefusalContext(path, read) : read();
   return {
     path,
     text,
@@ -49,7 +49,7 @@ export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boo
   };
 }
 
-export function joinInventories(files: Inventories["files"], beside: VariablesBeside): Inventories {
+export function joinInventories(files: Inventories["files"], beside: VarsFiles): Inventories {
   const [only] = files;
   const hosts =
     files.length === 1 && only

@@ -1,7 +1,7 @@
 /** The texts of an inventory. Their parse and last edit are cached, since a large one takes seconds to read. */
 import { type EditedInventories, type FirstOfGroup, type LeavingIdentity, editInventories } from "./edit.ts";
 import { type Inventories, type NamedText, readInventories } from "./files.ts";
-import { type VariablesBeside, nothingBeside } from "./model/inventory.ts";
+import { type VarsFiles, noVarsFiles } from "./model/inventory.ts";
 
 /** What was made of the texts so far. */
 interface KnownOfTexts {
@@ -13,11 +13,11 @@ interface KnownOfTexts {
 export class InventoryTexts<File extends NamedText = NamedText> {
   /** In the order in which Ansible reads them. */
   readonly files: readonly File[];
-  readonly beside: VariablesBeside;
+  readonly beside: VarsFiles;
   readonly #known: KnownOfTexts;
 
   /** @param like earlier texts, whose cache is reused if they are the same */
-  constructor(files: readonly File[], like?: InventoryTexts, beside = like?.beside ?? nothingBeside) {
+  constructor(files: readonly File[], like?: InventoryTexts, beside = like?.beside ?? noVarsFiles) {
     this.beside = beside;
     this.files = files;
     const isSame =

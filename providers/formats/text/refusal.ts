@@ -46,7 +46,7 @@ export class Refusal extends Error {
 }
 
 /** A plan lacks facts because a host could not be asked. Preflight reports that host by a refusal of its own. */
-export class Unanswered extends Refusal {
+export class FactsUnavailable extends Refusal {
   constructor(text: string, facts?: RefusalFacts) {
     super("unanswered", text, facts);
   }
@@ -58,11 +58,11 @@ export const manualLineOf = ({ code }: Refusal): string => manualLine(manualPlac
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 
 /** Each refusal once, in the order in which they come first. */
-export const withoutDoubles = (refusals: readonly Refusal[]): Refusal[] =>
+export const dedupeRefusals = (refusals: readonly Refusal[]): Refusal[] =>
   refusals.filter((refusal, at) => !refusals.slice(0, at).some((earlier) => earlier.isSameAs(refusal)));
 
 /** What the work returns; undefined when it throws a Refusal. */
-export function unlessRefused<T>(work: () => T): T | undefined {
+export function undefinedIfRefused<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch (error) {
@@ -72,7 +72,7 @@ export function unlessRefused<T>(work: () => T): T | undefined {
 }
 
 /** Runs the work, and puts the place in front of a Refusal that it throws. */
-export function refusedAt<T>(place: string, work: () => T): T {
+export function withRefusalContext<T>(place: string, work: () => T): T {
   try {
     return work();
   } catch (error) {

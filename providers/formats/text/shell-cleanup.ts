@@ -7,7 +7,7 @@ const codes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;
 const signals = Object.entries(codes).map(([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`);
 
 /** Runs `work` (without single quotes) at the end, whole; $code is what the script ends with. */
-export const atScriptEnd = (work: string): string =>
+export const cleanupOnExit = (work: string): string =>
   [`trap 'code=$?; ${ignoreSignals}; ${work}' EXIT`, ...signals].join("; ");
 
 /**

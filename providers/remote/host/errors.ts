@@ -7,7 +7,7 @@ import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 export type FailureOutcome = "not-done" | "failed" | "unknown";
 
 /** A step harmed its host and may harm the next: the run stops, even where a failed host is left behind. */
-export class Harm extends Error {
+export class FatalHostError extends Error {
   override readonly name = "Harm";
 }
 

@@ -96,7 +96,7 @@ export interface RemoteHost {
 export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 
 /** Asks a host by a script, and reads what it printed, whatever its exit status. Never throws. */
-export async function askHost<T>(
+export async function queryHost<T>(
   host: ScriptRunner,
   script: string,
   options: Pick<CommandOptions, "what" | "deadline" | "limit" | "stdin">,
@@ -110,13 +110,13 @@ export async function askHost<T>(
   }
 }
 
-/** `askHost` for facts that are `unknown` if the host does not answer. */
-export async function askOrUnknown<T extends object>(
+/** `queryHost` for facts that are `unknown` if the host does not answer. */
+export async function queryOrUnknown<T extends object>(
   host: ScriptRunner,
   script: string,
   options: Pick<CommandOptions, "what" | "deadline" | "limit">,
   read: (stdout: string) => T | Unknown,
 ): Promise<T | Unknown> {
-  const facts = await askHost(host, script, options, read);
+  const facts = await queryHost(host, script, options, read);
   return "unreachable" in facts ? { unknown: facts.unreachable } : facts;
 }

@@ -1,6 +1,6 @@
 /** The script that replaces a file on its host. Its standard input is the new content. */
 import { sh } from "../../formats/text/quote.ts";
-import { atScriptEnd, flushShell } from "../../formats/text/shell-cleanup.ts";
+import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** Exit codes for a stop before the rename, which leaves everything as it was. */
 export const replaceStops = {
@@ -52,7 +52,7 @@ export function replaceScript(options: ReplaceScriptOptions): string {
     sh`set -Cu
 umask 077
 new=${temporary}`,
-    atScriptEnd('rm -f -- "$new"'),
+    cleanupOnExit('rm -f -- "$new"'),
     sh`hash() { sum=$(sha256sum < "$1") && printf %s "\${sum%% *}"; }
 as_read() { [ "$(readlink -f -- ${path})" = ${path} ] && [ "$(hash ${path})" = ${options.expected} ]; }
 as_read || exit ${replaceStops.changed.exit}

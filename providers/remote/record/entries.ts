@@ -1,6 +1,6 @@
 /** The lines of a run's record, as they are written to the transcript here and to the hosts' journals. */
 import { maskLine } from "../../formats/text/mask.ts";
-import { firstOfList, withoutQuotedOutput } from "../../formats/text/quote.ts";
+import { truncatedList, withoutQuotedOutput } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
 /** How a step came out; a host that is left behind is done by the next run. */
@@ -150,7 +150,7 @@ export function journalLineOf(entry: RecordEntry): string {
 
 function shorter(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const texts = Object.entries(fields).map(
-    ([key, value]) => [key, Array.isArray(value) ? firstOfList(value.map(String), 3) : value] as const,
+    ([key, value]) => [key, Array.isArray(value) ? truncatedList(value.map(String), 3) : value] as const,
   );
   const isLonger = (a: unknown, b: unknown) => typeof a === "string" && a.length > String(b).length;
   const [longest] = texts.reduce((most, field) => (isLonger(field[1], most[1]) ? field : most), ["", ""]);

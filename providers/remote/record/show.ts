@@ -1,5 +1,5 @@
 /** The record for a terminal, bounded and escaped: a table of runs, or one run with its steps and commands. */
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import type { CommandBegins, CommandEnds } from "./entries.ts";
 import { type RecordedRun, type RunSummary, runEndInWords } from "./read.ts";
 
@@ -22,7 +22,7 @@ export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
 const time = (at: string): string => at.slice(0, 19).replace("T", " ");
 const took = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
 const commit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
-const namesInShort = (all: readonly string[] = []): string => (all.length > 0 ? firstOfList(all, 3) : "–");
+const namesInShort = (all: readonly string[] = []): string => (all.length > 0 ? truncatedList(all, 3) : "–");
 
 export function whoRan({ begin }: RunSummary): string {
   if (begin === undefined) return "unknown";
@@ -78,7 +78,7 @@ export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): I
     ...(begin?.stack === undefined ? [] : [["stack", shown(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", shown(begin.plan)]]),
     ...changesOfRun(run).map(({ what, hosts }) => [what, shown(namesInShort(hosts))]),
-    ...(begin?.nodes === undefined ? [] : [["as nodes", shown(firstOfList(begin.nodes, 10))]]),
+    ...(begin?.nodes === undefined ? [] : [["as nodes", shown(truncatedList(begin.nodes, 10))]]),
     ["stays", shown(namesInShort(begin?.stays))],
     [
       "end",

@@ -3,7 +3,7 @@
  * are never taken for host keys: that would trust the authority's own key as if it were the host's.
  */
 import { createHmac } from "node:crypto";
-import { withRecentResults } from "../../formats/collections.ts";
+import { memoizeRecent } from "../../formats/collections.ts";
 
 /** One usable line. */
 interface KnownHostsLine {
@@ -77,7 +77,7 @@ export function lookupName(name: string, port: number): string {
 }
 
 /** Every host is looked up in the same few files. */
-const parseOnce = withRecentResults(4, parse);
+const parseOnce = memoizeRecent(4, parse);
 
 function parse(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
   const entries: KnownHostsLine[] = [];

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { access, readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
@@ -80,7 +80,7 @@ async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string
   if (loaded.length + agentKeys === 0) {
     const why =
       passedOver.join("; ") ||
-      `there is no ${firstOfList(ofSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
+      `there is no ${truncatedList(ofSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
     throw new Refusal("private-key", `no key to log in with, and none in an agent: ${why}`);
   }
   const identity = { ...loaded[0], keys: loaded.flatMap(({ keys }) => keys), passedOver };

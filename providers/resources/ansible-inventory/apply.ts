@@ -4,7 +4,7 @@ import { posix } from "node:path";
 import { placeOfHostVars } from "../../cluster/inventory/facts.ts";
 import { commitScript } from "../../cluster/inventory/git.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, keptCopyPath } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, keptCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { encodeLike, originalBytes, replaceFile } from "../../remote/host/files.ts";
@@ -39,7 +39,7 @@ printf %s "$to"`;
 }
 
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
-  local ? thisMachine : hostOfChange(context, host);
+  local ? thisMachine : remoteHostOf(context, host);
 
 /** Moves the variables of retired hosts into a folder beside them; a missing path was moved already. */
 export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {

@@ -3,7 +3,7 @@ import { leavingIdentities, namesOfLeaving } from "../../actions/inventory/leavi
 import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
 import { compareInAnsible } from "../../cluster/inventory/collect.ts";
 import { type InventoryFacts, editableFiles, inventoryFiles } from "../../cluster/inventory/facts.ts";
-import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import type { InventoryProbes } from "../../engine/lifecycle/probes.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -21,10 +21,10 @@ import { planRemoval } from "./plan.ts";
 import { withTexts } from "./returning.ts";
 
 /** Ansible takes seconds to start, and says the same of the same bytes: a run's answers, by the hash of the question. */
-const answersOfRun = new WeakMap<LookAccess, Map<string, string>>();
+const answersOfRun = new WeakMap<FactSource, Map<string, string>>();
 
 /** The part `ansible` of the world, when the inventory is to be edited. Never throws. */
-export async function askAnsible(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectAnsibleCheck(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { host, address } = change.settings.inventory;
   const machine = host === undefined ? thisMachine : session.host(host, address ?? host);
   const known = answersOfRun.get(session) ?? new Map<string, string>();
@@ -81,7 +81,7 @@ function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts
 }
 
 /** Adds git's facts to a local inventory, and the kept copies if uncommitted changes may be ours. */
-export async function askWorkTree(
+export async function collectGitStatus(
   { inventory }: World,
   change: Change,
   probes: Pick<InventoryProbes, "git" | "inventoryCopies">,

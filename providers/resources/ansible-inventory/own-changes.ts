@@ -25,7 +25,7 @@ import {
 import { declarationsOfName } from "../../formats/inventory/model/host-names.ts";
 import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
 import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type InventoryFileTexts, restoreMasters, withTexts } from "./returning.ts";
 
 /** The hosts that an edit takes out, and those that it puts back. */
@@ -98,7 +98,7 @@ function replayRemovals(inventory: InventoryFacts, world: World, change: Change)
   return finishedOrAll(listed, isGone).flatMap((hosts) => {
     const out = hosts.map(({ name }) => name);
     const firsts = firstsWithout(out, ever, authorityHolders(world, change));
-    const edits = out.length === 0 ? [] : unlessRefused(() => before.edited(hosts, firsts).edits);
+    const edits = out.length === 0 ? [] : undefinedIfRefused(() => before.edited(hosts, firsts).edits);
     return edits ? [{ texts: withTexts(before, edits), changes: changesOf(edits, () => ({ out, back: [] })) }] : [];
   });
 }
@@ -121,9 +121,9 @@ function replayReturns({ texts, changes }: Replay, inventory: InventoryFacts, wo
 /** The files that differ from the commit, byte for byte, only by hosts that we took out or put back. */
 export function findOwnChanges(inventory: InventoryFacts, world: World, change: Change): OwnChanges {
   if (!hasUncommittedFiles(inventory, change)) return new Map();
-  const replays = (unlessRefused(() => replayRemovals(inventory, world, change)) ?? []).flatMap((replay) => [
+  const replays = (undefinedIfRefused(() => replayRemovals(inventory, world, change)) ?? []).flatMap((replay) => [
     replay,
-    ...(unlessRefused(() => replayReturns(replay, inventory, world, change)) ?? []),
+    ...(undefinedIfRefused(() => replayReturns(replay, inventory, world, change)) ?? []),
   ]);
   return new Map(
     inventoryFiles(inventory).flatMap((file, at) => {

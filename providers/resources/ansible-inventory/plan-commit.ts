@@ -6,7 +6,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import type { NamedText } from "../../formats/inventory/files.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type EditedHosts, type OwnChanges, withEarlierLeaving } from "./own-changes.ts";
 import { puttingBack } from "./returning.ts";
@@ -49,7 +49,7 @@ function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   const out = [...new Set(edits.flatMap((edit) => edit.out))];
   const back = [...new Set(edits.flatMap((edit) => edit.back))];
   const part = (names: readonly string[], what: string): string[] =>
-    names.length === 0 ? [] : [`${firstOfList(names, mostInTitle)} ${what}`];
+    names.length === 0 ? [] : [`${truncatedList(names, mostInTitle)} ${what}`];
   const left = out.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
   return [...part(out, left), ...part(back, "put back")].join("; ");
 }

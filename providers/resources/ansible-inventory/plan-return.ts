@@ -8,7 +8,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
@@ -89,7 +89,10 @@ export function withInventoryReturned(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;
   const plan = () => planReturnAfter([], { inventory, world, change }, findOwnChanges(inventory, world, change));
-  return { ...world, inventory: { ...inventory, texts: withTexts(inventory.texts, unlessRefused(plan)?.edits ?? []) } };
+  return {
+    ...world,
+    inventory: { ...inventory, texts: withTexts(inventory.texts, undefinedIfRefused(plan)?.edits ?? []) },
+  };
 }
 
 /** Why masters cannot be put back; `read` reports it. */
@@ -97,7 +100,7 @@ export function notesOnReturn(world: World, change: Change): string[] {
   const { inventory } = world;
   if (!isReachable(inventory) || missingIn(inventory, change).length === 0) return [];
   const ownChanges = findOwnChanges(inventory, world, change);
-  const removals = unlessRefused(() => planRemoval(inventory, world, change, ownChanges).edits) ?? [];
+  const removals = undefinedIfRefused(() => planRemoval(inventory, world, change, ownChanges).edits) ?? [];
   return [...planReturnAfter(removals, { inventory, world, change }, ownChanges).notes];
 }
 

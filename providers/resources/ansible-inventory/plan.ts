@@ -18,13 +18,13 @@ import {
 import type { InventoryCommit } from "../../cluster/inventory/git.ts";
 import { leavingHostNames } from "../../engine/model/change-hosts.ts";
 import { inventoryHost } from "../../engine/model/inventory.ts";
-import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type FileReplacement, fileWithText, isReachable } from "../../formats/facts.ts";
 import type { FileEdit } from "../../formats/inventory/edit.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
-import { Refusal, Unanswered, refusedAt } from "../../formats/text/refusal.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
+import { Refusal, FactsUnavailable, withRefusalContext } from "../../formats/text/refusal.ts";
 import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, commitSteps, uncommittedRefusal } from "./plan-commit.ts";
 
@@ -57,8 +57,8 @@ export interface InventoryPlan {
 export const planInventory: Planner = (world, change) => {
   const { inventory } = world;
   if (!isReachable(inventory)) {
-    if (nobodyLeaves(change)) return [];
-    throw new Unanswered(`the inventory could not be read: ${inventory.unreachable}`);
+    if (noHostLeaves(change)) return [];
+    throw new FactsUnavailable(`the inventory could not be read: ${inventory.unreachable}`);
   }
   const ownChanges = findOwnChanges(inventory, world, change);
   const earlier = [...ownChanges].filter(([, { out }]) => out.length > 0);
@@ -72,8 +72,8 @@ export function planRemoval(
   change: Change,
   ownChanges: OwnChanges,
 ): InventoryPlan {
-  if (nobodyLeaves(change)) return { first: [], edits: [], last: [] };
-  return refusedAt(`${inventoryHost(change)}: ${inventoryPlace(inventory)}`, () => {
+  if (noHostLeaves(change)) return { first: [], edits: [], last: [] };
+  return withRefusalContext(`${inventoryHost(change)}: ${inventoryPlace(inventory)}`, () => {
     const out = leavingHostNames(change);
     const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
       path: edit.path,
@@ -123,7 +123,7 @@ const isLocal = ({ settings }: Change): boolean => settings.inventory.host === u
 
 function moveSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
-  const title = `${firstOfList(paths, mostInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
+  const title = `${truncatedList(paths, mostInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
   const more = paths.length > mostInTitle && { notes: [`the others: ${paths.slice(mostInTitle).join(", ")}`] };
   return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title, ...more }];
 }

@@ -5,7 +5,7 @@
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
 import { notesOnReturn, planRemovalAndReturn } from "./plan-return.ts";
 import { planInventory } from "./plan.ts";
@@ -18,12 +18,12 @@ export const ansibleInventory = {
   outputs: ["inventory"],
   list: "masters",
   retiresNodes: "until done",
-  also: ["path"],
-  asks: ["ansible", "git", "forReturn"],
+  updateOn: ["path"],
+  extraFacts: ["ansible", "git", "forReturn"],
   plan: planRemovalAndReturn,
-  brief: (steps) => {
+  summarize: (steps) => {
     const files = steps.flatMap((step) => (step.do === "edit-inventory" ? [step.edit.before.path] : []));
-    return { what: "inventory", on: files.length > 0 ? firstOfList(files, 2) : (steps[0]?.title ?? "") };
+    return { what: "inventory", on: files.length > 0 ? truncatedList(files, 2) : (steps[0]?.title ?? "") };
   },
   removals: () => [{ from: "the cluster", foothold: "group", plan: planInventory }],
   actions: {
@@ -34,7 +34,7 @@ export const ansibleInventory = {
   },
   notes: notesOnReturn,
   renewsOutputs: "always",
-  facts: (world) => {
+  liveOutputs: (world) => {
     if (!isReachable(world.inventory)) return {};
     const groups = inventoryGroups(world.inventory.texts.read());
     return {

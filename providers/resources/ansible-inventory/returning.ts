@@ -21,7 +21,7 @@ import { differentKey, inventoryDifference } from "../../formats/inventory/model
 import { inventoryForm } from "../../formats/inventory/model/inventory.ts";
 import { groupsOfEtcdAlone } from "../../formats/inventory/model/leave-group.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
 
@@ -72,7 +72,7 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
       "group-shared",
       "it has no etcd member, and its former lines would put it into [etcd] too: list the hosts of [etcd] separately",
     );
-  const whole = unlessRefused(() => withTexts(texts, restoreFromCopies(texts, host)).read());
+  const whole = undefinedIfRefused(() => withTexts(texts, restoreFromCopies(texts, host)).read());
   const key = whole && lostVariable(whole, then.read(), host);
   if (key !== undefined)
     throw new Refusal(
@@ -133,7 +133,7 @@ export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdent
     files.map(({ path, text, former = [] }) => ({ path, text: (former[n] ?? former.at(-1))?.text ?? text })),
   );
   const names = [texts, ...then.map((version) => new InventoryTexts(version, texts))].map(
-    (version) => unlessRefused(() => namesInInventory(version.read(), host)) ?? [],
+    (version) => undefinedIfRefused(() => namesInInventory(version.read(), host)) ?? [],
   );
   return new Set([host.name, ...host.addresses, ...names.flatMap((some) => [...some])]);
 }

@@ -4,12 +4,12 @@ import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
 import { isUnaltered } from "../../backup/store/local-archive.ts";
-import { isGzipped, openArchive, openingBy } from "../../backup/store/open-archive.ts";
-import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
+import { isGzipped, openArchive, decryptionOptionsFor } from "../../backup/store/open-archive.ts";
+import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import { largestTree } from "../../cluster/master/ca-shell.ts";
 import {
   type DeliveredArchive,
-  authorityDetails,
+  caDetails,
   packAuthority,
   takeEtcdAuthority,
   takeFolder,
@@ -17,7 +17,7 @@ import {
 } from "../../cluster/master/ca-transfer.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 
@@ -41,8 +41,8 @@ export async function handOver(
   step: HandOverStep,
   folders: Readonly<Record<HandOverStep["authority"], string>> = authorityFolders,
 ): Promise<void> {
-  const target = hostOfChange(context, step.host);
-  const what = `taking over ${authorityDetails[step.authority].what}`;
+  const target = remoteHostOf(context, step.host);
+  const what = `taking over ${caDetails[step.authority].what}`;
   const { stdin, bytes, ...source } = await streamFromSource(context, step);
   const delivered = { ...source, digest: step.digest, run: context.session.run };
   const script =
@@ -87,7 +87,7 @@ export async function takeSigner(context: StepContext, { host, folder, from }: S
     "host" in from
       ? await streamFromHost(context, from.host, parent, [name])
       : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parent.slice(1));
-  await hostOfChange(context, host).run(takeFolder({ ...source, run: context.session.run, folder: parent, name }), {
+  await remoteHostOf(context, host).run(takeFolder({ ...source, run: context.session.run, folder: parent, name }), {
     what: `taking over ${folder}`,
     deadline: 300 + Math.ceil(bytes / 1e6),
     stdin,
@@ -110,7 +110,7 @@ async function streamFromHost(
   folder: string,
   members: readonly string[],
 ): Promise<AuthorityStream> {
-  const { bytes: stdin } = await hostOfChange(context, name).run(packAuthority(folder, members), {
+  const { bytes: stdin } = await remoteHostOf(context, name).run(packAuthority(folder, members), {
     what: `packing ${members.join(" and ")} of ${folder}`,
     deadline: 120,
     limit: largestTree + 8 * 1024 * 1024,
@@ -123,7 +123,7 @@ async function streamFromHost(
 async function streamFromArchive(
   context: StepContext,
   target: string,
-  from: ArchivedAuthority,
+  from: ArchivedCa,
   members: readonly string[] | undefined,
   root: string,
 ): Promise<AuthorityStream> {
@@ -132,7 +132,7 @@ async function streamFromArchive(
     throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
   context.say(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
-  const plain = await openArchive(archive, openingBy(identity));
+  const plain = await openArchive(archive, decryptionOptionsFor(identity));
   // its reader gets the error; until there is a reader, an error must not end the process
   plain.on("error", () => undefined);
   return { stdin: () => plain, bytes, members, root, gzip: isGzipped(archive) };

@@ -1,6 +1,6 @@
 /** Reads which CAs and signers are in the archives of the hosts that take them over. */
 import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
-import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { awaitValues, filterKeys } from "../../formats/collections.ts";
@@ -10,7 +10,11 @@ import { newHoldersOf } from "./plan-backup.ts";
  * Adds them to the world's `archives`. A host that this run has backed up after the hand-over is left out: a CA behind
  * a symbolic link is not recognised in a manifest, and that must not block the retirement. Never throws.
  */
-export async function lookAtHolderArchives(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectCaHolderArchives(
+  session: FactSource,
+  world: World,
+  change: Change,
+): Promise<Partial<World>> {
   const holders = newHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
   const archives = await awaitValues(
     filterKeys(stayingHosts(change), (name) => holders.includes(name)),

@@ -2,20 +2,20 @@
  * Plans a backup of each host that takes over a CA or a signer. The run's set was taken before the hand-over, so a host
  * that is restored from it would come back without them.
  */
-import { custodyOf, serialNumberOf } from "../../actions/ca-holders.ts";
+import { findCaHolders, serialNumberOf } from "../../actions/ca-holders.ts";
 import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
 import { backupsAmong } from "../../backup/sets.ts";
-import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
+import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import { leavingMasters, staysAs } from "../../engine/model/change-hosts.ts";
-import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 
 /** The remaining hosts that take over from a leaving one, whether or not the hand-over is done. */
 export function newHoldersOf(world: World, change: Change): string[] {
-  if (nobodyLeaves(change)) return [];
-  const [openshift, etcd] = [custodyOf(world, change, "openshift"), custodyOf(world, change, "etcd")];
+  if (noHostLeaves(change)) return [];
+  const [openshift, etcd] = [findCaHolders(world, change, "openshift"), findCaHolders(world, change, "etcd")];
   const hasSigners = leavingMasters(change).some(
     (name) => (ifReachable(world.hosts[name]) ?? world.archives?.[name]?.[0])?.signers?.[0] !== undefined,
   );
@@ -47,5 +47,5 @@ function isArchiveOutdated(host: string, world: World, change: Change): boolean 
   return lacksCa || (isMaster && facts.signers.some((folder) => newest?.signers?.includes(folder) !== true));
 }
 
-const isMasterArchive = (host: string, { archive }: ArchivedAuthority): boolean =>
+const isMasterArchive = (host: string, { archive }: ArchivedCa): boolean =>
   backupsAmong(archive.split("/").slice(-1), "", host).some(({ kind }) => kind === "master");

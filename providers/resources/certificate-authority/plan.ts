@@ -1,24 +1,24 @@
 /** Plans the hand-over of the authorities and signers that leaving hosts hold. */
-import { type Custody, type HandOver, custodyOf, isReadableArchive } from "../../actions/ca-holders.ts";
+import { type CaHolders, type HandOver, findCaHolders, isReadableArchive } from "../../actions/ca-holders.ts";
 import { refuseHandOver } from "../../actions/ca-refusals.ts";
-import type { ArchivedAuthority, AuthorityName } from "../../cluster/archive/archived-ca.ts";
-import { authorityDetails, handOverCommands } from "../../cluster/master/ca-transfer.ts";
+import type { ArchivedCa, CaName } from "../../cluster/archive/archived-ca.ts";
+import { caDetails, handOverCommands } from "../../cluster/master/ca-transfer.ts";
 import { signerFolders } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
-import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../../engine/model/planner.ts";
+import { leavingMasterFacts, noHostLeaves, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** A host, or the archive of one that is gone. */
-type AuthoritySource = { readonly host: string } | { readonly archive: ArchivedAuthority };
+type AuthoritySource = { readonly host: string } | { readonly archive: ArchivedCa };
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "hand-over": {
-      readonly authority: AuthorityName;
+      readonly authority: CaName;
       readonly from: AuthoritySource | { readonly made: string };
       /** At its source: the path of the serial, the serial, and the digest of what is copied (see AuthorityFacts). */
       readonly place: string;
@@ -29,15 +29,15 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-const authorityNames: readonly AuthorityName[] = ["openshift", "etcd"];
+const authorityNames: readonly CaName[] = ["openshift", "etcd"];
 
 /** The first of the inventory that stays gets both; OpenShift's serial goes to every master that stays. */
 export const planAuthority: Planner = (world, change) => {
-  if (nobodyLeaves(change)) return [];
+  if (noHostLeaves(change)) return [];
   for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);
-  for (const name of Object.keys(stayingAs(change, "master", "etcd"))) stayingMasterFacts(world, name);
+  for (const name of Object.keys(stayingAs(change, "master", "etcd"))) requireMasterFacts(world, name);
   return [
-    ...authorityNames.flatMap((name) => planHandOvers(world, change, custodyOf(world, change, name))),
+    ...authorityNames.flatMap((name) => planHandOvers(world, change, findCaHolders(world, change, name))),
     ...signerFolders.flatMap((folder) => planSigner(world, onlyLeavingAs(change, "master"), folder)),
   ];
 };
@@ -45,7 +45,7 @@ export const planAuthority: Planner = (world, change) => {
 /** The first master's other signers go to the first that stays, unless one that stays has them. */
 function planSigner(world: World, change: Change, folder: string): Step[] {
   const has = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
-  const { order } = custodyOf(world, change, "openshift");
+  const { order } = findCaHolders(world, change, "openshift");
   const staying = order.filter((host) => staysAs(host, change, "master"));
   const [target] = staying;
   if (target === undefined || staying.some(has)) return [];
@@ -68,15 +68,15 @@ function planSigner(world: World, change: Change, folder: string): Step[] {
 }
 
 /** @throws Refusal with everything that speaks against it */
-function planHandOvers(world: World, change: Change, custody: Custody): Step[] {
+function planHandOvers(world: World, change: Change, custody: CaHolders): Step[] {
   const reasons = refuseHandOver(world, change, custody);
   if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);
   return custody.handOvers.map((transfer) => handOverStep(custody.name, transfer));
 }
 
-function handOverStep(authority: AuthorityName, { source, target, replaces }: HandOver): Step {
+function handOverStep(authority: CaName, { source, target, replaces }: HandOver): Step {
   const { archive, path, serial, digest, host, made } = source;
-  const { what } = authorityDetails[authority];
+  const { what } = caDetails[authority];
   const from =
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`

@@ -9,7 +9,7 @@ import { authorityNotes, keeperOf } from "../../actions/ca-holders.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
-import { stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { formatStepHosts } from "../../engine/pages/outline.ts";
 import { handOver, takeSigner } from "./apply.ts";
 import { planHolderBackups } from "./plan-backup.ts";
 import { planAuthority } from "./plan.ts";
@@ -19,21 +19,21 @@ export const certificateAuthority = {
   name: "certificate-authority",
   outputs: ["certificateAuthorities"],
   list: "masters",
-  asks: ["holderArchives"],
+  extraFacts: ["holderArchives"],
   plan: (world, change) => {
     const handOvers = planAuthority(world, change);
     return [...handOvers, ...planHolderBackups(world, change, handOvers)];
   },
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const backups = steps.filter((step) => step.do === "backup");
-    const holders = stepHostsInBrief(backups, change);
+    const holders = formatStepHosts(backups, change);
     if (backups.length === steps.length) return { what: "back up", on: `${holders}, with the CAs that it took over` };
     const backup = backups.length === 0 ? "" : `; then back up ${holders}`;
-    return { what: "hand over", on: `the certificate authorities, to ${stepHostsInBrief(steps, change)}${backup}` };
+    return { what: "hand over", on: `the certificate authorities, to ${formatStepHosts(steps, change)}${backup}` };
   },
   actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
   renewsOutputs: "until a return",
-  facts: (world, change, _inputs, before) => {
+  liveOutputs: (world, change, _inputs, before) => {
     const last = before.certificateAuthorities?.etcd ?? "";
     const etcd = keeperOf(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
     return { certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd } };

@@ -4,7 +4,7 @@
  * pod. The manifest is moved to disabled/, never deleted. delete forgets.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
-import { stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { formatStepHosts } from "../../engine/pages/outline.ts";
 import { planControllers } from "./plan.ts";
 
 export const controllers = {
@@ -12,9 +12,9 @@ export const controllers = {
   name: "controllers",
   list: "masters",
   plan: planControllers,
-  brief: (steps, _world, change) => ({
+  summarize: (steps, _world, change) => ({
     what: "controllers",
-    on: `${stepHostsInBrief(steps, change)}: off, until others lead`,
+    on: `${formatStepHosts(steps, change)}: off, until others lead`,
   }),
   removals: () => [{ from: "the host", plan: planControllers }],
 } satisfies ResourceDefinition;

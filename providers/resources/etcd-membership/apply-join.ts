@@ -7,7 +7,7 @@ import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -28,7 +28,7 @@ const addedAnswer = " added to cluster ";
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
   const end = Date.now() + etcdPatience * 1000;
   // ends with the revision that the new member must reach
-  const added = await waitForAnswer<string | Refusal[]>(
+  const added = await pollUntilDone<string | Refusal[]>(
     context,
     `${step.host} is a member of etcd`,
     etcdPatience,
@@ -64,15 +64,15 @@ async function startAndAdd(context: StepContext, { host, joining, through }: Joi
 
 async function enableEtcdPod(context: StepContext, host: string): Promise<void> {
   const [from, to] = [`${masterPaths.disabled}/${etcdPod.manifest}`, `${masterPaths.pods}/${etcdPod.manifest}`];
-  await permitChange(context);
+  await requireChangeAllowed(context);
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
-  await hostOfChange(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
+  await remoteHostOf(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
 }
 
 /** @returns the ids of all members */
 function waitUntilInStep(context: StepContext, host: string, revision: string): Promise<string[]> {
   const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`${masterLogsCommand("etcd")}\` there tells why not; \`etcd: false\` takes it out again)`;
-  return waitForAnswer(context, what, catchUpSeconds, async () => {
+  return pollUntilDone(context, what, catchUpSeconds, async () => {
     const { etcd, seen } = await askMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
     const has = revisionOf(etcd.status);

@@ -7,15 +7,15 @@ import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master
 import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type ListReturn, comingMembers, joiningMember, listReturnStep } from "../../engine/model/joining.ts";
+import { type ListReturn, incomingMembers, joiningMember, listReturnStep } from "../../engine/model/joining.ts";
 import { hasMember, observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
 import {
   type ListEditor,
   editedList,
   fileEditStep,
   leavingMasterFacts,
-  listEditInWords,
-  nobodyLeaves,
+  describeListEdit,
+  noHostLeaves,
 } from "../../engine/model/planner.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
 import { asJoining } from "../../engine/model/returns.ts";
@@ -25,7 +25,7 @@ import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
 import { type ConfReader, addInitialMember, dropMember, hostAndPort, initialCluster } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { Refusal, Unanswered } from "../../formats/text/refusal.ts";
+import { Refusal, FactsUnavailable } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -58,9 +58,9 @@ export function unprovedRemoval({ member }: Step<"remove-member">, world: World,
  * ETCD_INITIAL_CLUSTER. An etcd whose member an earlier run has removed goes off first.
  */
 export const planMembership: Planner = (world, change) => {
-  if (nobodyLeaves(change)) return [];
+  if (noHostLeaves(change)) return [];
   const view = stayingEtcd(world, change);
-  if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
+  if (view === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
   const observed = observedMembers(world, change, view.etcd);
   const { verdict, reasons, removals } = decideRemovals(removalQuestion(observed, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
@@ -166,7 +166,7 @@ export const initialClusterEditor = (reader: ConfReader, world: World, change: C
 
 /** Masters whose members an interrupted run has added already, while another member is still to come. */
 const joinedEarlier = (world: World, change: Change): string[] =>
-  comingMembers(change).length < 2
+  incomingMembers(change).length < 2
     ? []
     : rejoiningMasters(change).filter((host) => hasMember(host, world, change) === true);
 
@@ -176,10 +176,10 @@ export const planConfEdits: Planner = (world, change) =>
     const { file, reader } = etcdConfOf(world, host);
     const list = editedList(host, file, change, {
       ...initialClusterEditor(reader, world, change),
-      coming: comingMembers(change).filter((name) => name !== host),
+      coming: incomingMembers(change).filter((name) => name !== host),
     });
     if (list === undefined) return [];
-    const title = `${listEditInWords(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;
+    const title = `${describeListEdit(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;
     return [fileEditStep(host, list.edit, title, list.dropped)];
   });
 
@@ -195,7 +195,7 @@ function dropFromInitialCluster(
 }
 
 /** Nothing is restarted: etcd reads this list only at its first start. */
-export const planMembershipIn: Planner = (world, change) =>
+export const planEtcdConfReturn: Planner = (world, change) =>
   Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);
     const list: ListReturn = {

@@ -12,19 +12,19 @@ import { etcdPod } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
-import { comingMembers } from "../../engine/model/joining.ts";
+import { incomingMembers } from "../../engine/model/joining.ts";
 import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
-import { nobodyLeaves } from "../../engine/model/planner.ts";
+import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Planner } from "../../engine/model/world.ts";
-import { hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
-import { bracketed } from "../../formats/addresses.ts";
+import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
+import { bracketIpv6 } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { joinMember } from "./apply-join.ts";
 import { planConfEdits, planMembership, unprovedRemoval } from "./plan.ts";
 
 const planMembers: Planner = (world, change) =>
-  nobodyLeaves(change) && comingMembers(change).length > 0
+  noHostLeaves(change) && incomingMembers(change).length > 0
     ? [...planJoiningHosts(world, change), ...planConfEdits(world, change)]
     : planMembership(world, change);
 
@@ -33,31 +33,31 @@ export const etcdMembership = {
   name: "etcd",
   /** `members`: host name → peer URL. */
   inputs: ({ masters }) => ({
-    members: mapValues(masters, ({ address }) => `https://${bracketed(address)}:${etcdPod.peerPort}`),
+    members: mapValues(masters, ({ address }) => `https://${bracketIpv6(address)}:${etcdPod.peerPort}`),
   }),
   outputs: ["etcd"],
   list: "members",
   plan: planMembers,
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const gone = steps.flatMap((step) =>
-      step.do === "remove-member" ? [`${step.member} (${hostsInBrief([step.of], change)})`] : [],
+      step.do === "remove-member" ? [`${step.member} (${formatHosts([step.of], change)})`] : [],
     );
     const joining = steps.filter((step) => step.do === "join-member");
     if (joining.length > 0)
-      return { what: "etcd", on: `join ${stepHostsInBrief(joining, change)}, wait until it is as far as the others` };
+      return { what: "etcd", on: `join ${formatStepHosts(joining, change)}, wait until it is as far as the others` };
     return { what: "etcd", on: gone.length > 0 ? `remove member ${gone.join(", ")}` : (steps[0]?.title ?? "") };
   },
   removals: () => [{ from: "the cluster", plan: planMembers }],
   actions: {
     "move-leader": { apply: moveLeader, changes: "members" },
     "stop-leader": { apply: stopLeader },
-    "remove-member": { apply: removeMember, unproved: unprovedRemoval, changes: "members" },
-    "stop-etcd-service": { apply: stopEtcdService, patience: 60, changes: "members" },
+    "remove-member": { apply: removeMember, whyUnverified: unprovedRemoval, changes: "members" },
+    "stop-etcd-service": { apply: stopEtcdService, settleSeconds: 60, changes: "members" },
     "set-aside-data": { apply: setAsideData, changes: "host" },
-    "join-member": { apply: joinMember, patience: 60 },
+    "join-member": { apply: joinMember, settleSeconds: 60 },
   },
   renewsOutputs: "until a return",
-  facts: (world, change) => {
+  liveOutputs: (world, change) => {
     const members = stayingMembers(world, change);
     const view = stayingEtcd(world, change);
     const leader = Object.entries(members).find(([, member]) => member.id === view?.etcd.status?.leaderId)?.[0] ?? "";

@@ -3,7 +3,7 @@ import { backUp } from "../../backup/apply-archive.ts";
 import { drillBackups } from "../../backup/drill/apply-drill.ts";
 import { type DrillSummary, drillSummaryOf } from "../../backup/drill/report.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -15,7 +15,7 @@ export async function applyDrill(context: StepContext, step: Step<"drill">): Pro
   const { session, change, say } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
-    Object.keys(stayingAs(change, role)).map((name) => hostOfChange(context, name));
+    Object.keys(stayingAs(change, role)).map((name) => remoteHostOf(context, name));
   const { report, code = "drill-failed" } = await drillBackups({
     archive: session.archive,
     set: session.set,

@@ -8,13 +8,13 @@ import { pipeline } from "node:stream/promises";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
 import type { Rehearsal, SnapshotRecord } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
-import { type ArrivedFile, megabytes } from "../../backup/store/receive.ts";
+import { type ReceivedFile, megabytes } from "../../backup/store/receive.ts";
 import { orDiscard, parseAnswer } from "../../backup/store/verify-copy.ts";
 import { linesByWord, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
 import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { type BackupPlace, backupPlace } from "../../formats/backup-names.ts";
 import {
@@ -205,7 +205,7 @@ function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string
 /** The step of a plan. */
 export async function applySnapshot(context: StepContext, step: Step<"snapshot">): Promise<SnapshotRecord> {
   const { endpoint, via, pod, revision, v2 } = step;
-  return takeSnapshot(hostOfChange(context, step.host), {
+  return takeSnapshot(remoteHostOf(context, step.host), {
     ...(await backupOptions(context)),
     endpoint,
     via,
@@ -239,7 +239,7 @@ export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string
 }
 
 /** @throws RemoteError when the copy of that file of the host is no whole snapshot */
-async function proveSnapshot(host: RemoteHost, path: string, arrival: ArrivedFile): Promise<void> {
+async function proveSnapshot(host: RemoteHost, path: string, arrival: ReceivedFile): Promise<void> {
   const flaw = await snapshotFlaw((await arrival.open()) as AsyncIterable<Buffer>);
   if (flaw === undefined) return;
   const remedy = "take it again; if it happens again, look at that host's disk";

@@ -13,11 +13,11 @@ import {
   stayingMasters,
   staysAs,
 } from "../../engine/model/change-hosts.ts";
-import { leavingMasterFacts, stayingMasterFacts } from "../../engine/model/planner.ts";
+import { leavingMasterFacts, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { isEtcdApart } from "../../formats/roles.ts";
-import { Unanswered } from "../../formats/text/refusal.ts";
+import { FactsUnavailable } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -35,15 +35,15 @@ declare module "../../engine/model/step.ts" {
 /** The data of the healthy staying member with the highest revision, and /etc/etcd of each member. */
 export const planSnapshot: Planner = (world, change) => {
   const candidates = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
-    const { etcd } = stayingMasterFacts(world, host);
+    const { etcd } = requireMasterFacts(world, host);
     return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
   });
   const newest = (a: string, b: string) => Number(BigInt(b) - BigInt(a));
   const best = candidates.toSorted((a, b) => newest(a.status.revision, b.status.revision))[0];
-  if (best === undefined) throw new Unanswered("no healthy surviving etcd member to take a snapshot of");
+  if (best === undefined) throw new FactsUnavailable("no healthy surviving etcd member to take a snapshot of");
   const { endpoint, named } = snapshotEndpoint(best.host, world, change);
   const v2 =
-    best.etcd.v2 || stayingMasters(change).some((host) => stayingMasterFacts(world, host).flanneld !== undefined);
+    best.etcd.v2 || stayingMasters(change).some((host) => requireMasterFacts(world, host).flanneld !== undefined);
   const leaving = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
     if (facts === undefined || (leavesAs(host, change, "master") && isEmptiedMaster(facts))) return false;
@@ -51,7 +51,7 @@ export const planSnapshot: Planner = (world, change) => {
   });
   const configs = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = best.etcd;
-  const pod = etcdPodName(stayingMasterFacts(world, best.host).identity.hostname);
+  const pod = etcdPodName(requireMasterFacts(world, best.host).identity.hostname);
   const scope = `snapshot of etcd at revision ${best.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;
   return [
     ...configs,

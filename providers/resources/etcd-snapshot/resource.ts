@@ -19,7 +19,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import type { KeepsFiles, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
-import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { applyDrill } from "./apply-drill.ts";
 import { applySnapshot } from "./apply.ts";
@@ -44,19 +44,19 @@ export const etcdSnapshot = {
   inputs: ({ backup: { stamp, drill } }) => ({ stamp, ...(drill && { drill }) }),
   outputs: ["snapshot", "configs"],
   list: "masters",
-  also: ["stamp", "drill"],
+  updateOn: ["stamp", "drill"],
   plan: (world, change) => [
     ...planSnapshot(world, change),
     pruneStep(change.settings.backup, leavingOutOfService(world, change)),
   ],
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const from = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
     const booted = steps.flatMap((step) =>
-      step.do === "drill" ? `; then booted here, as ${hostsInBrief([step.master], change)}` : [],
+      step.do === "drill" ? `; then booted here, as ${formatHosts([step.master], change)}` : [],
     );
     return {
       what: "snapshot",
-      on: `etcd, from ${hostsInBrief(from, change)}; ${masterPaths.etcdFolder} of each member${booted.join("")}`,
+      on: `etcd, from ${formatHosts(from, change)}; ${masterPaths.etcdFolder} of each member${booted.join("")}`,
     };
   },
   always: true,

@@ -2,37 +2,37 @@
 import { unitCommand } from "../../cluster/commands.ts";
 import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
 import { judgeRestart, restartAloneScript, restartAloneSeconds } from "../../cluster/flannel-restart.ts";
-import { scriptInParts } from "../../cluster/host/framed-output.ts";
+import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
 import { masterFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { Harm } from "../../remote/host/errors.ts";
-import { askHost } from "../../remote/host/host.ts";
+import { FatalHostError } from "../../remote/host/errors.ts";
+import { queryHost } from "../../remote/host/host.ts";
 
 export async function restartFlannel(context: StepContext, step: Step<"restart-flannel">): Promise<void> {
   const { host: name, spares = [] } = step;
   if (spares.length === 0) await restartPlainly(context, name);
   else {
-    const host = hostOfChange(context, name);
+    const host = remoteHostOf(context, name);
     const { stdout } = await host.run(restartAloneScript(spares), {
       what: "restarting flanneld",
       deadline: restartAloneSeconds,
     });
     const { harm, failed } = judgeRestart(stdout, spares);
-    if (harm !== undefined) throw new Harm(`${name}: ${harm}`);
+    if (harm !== undefined) throw new FatalHostError(`${name}: ${harm}`);
     if (failed !== undefined) throw new Error(`${name}: ${failed}`);
   }
   if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
 }
 
 async function restartPlainly(context: StepContext, name: string): Promise<void> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   await host.run(unitCommand("restart", "flanneld"), { what: "restarting flanneld", deadline: 90 });
-  await waitForAnswer(context, `${name}: flanneld active`, 30, async () => {
+  await pollUntilDone(context, `${name}: flanneld active`, 30, async () => {
     const options = { what: "asking for flanneld", deadline: 20, ok: "any" } as const;
     const { stdout } = await host.ask(unitCommand("is-active", "flanneld"), options);
     return stdout.trim() === "active" ? { done: undefined } : { seen: stdout.trim() };
@@ -42,16 +42,16 @@ async function restartPlainly(context: StepContext, name: string): Promise<void>
 /** Two masters must never be without etcd at once; a master without a member needs only its API. */
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
   const hasMember = staysAs(name, context.change, "etcd");
-  const host = hostOfChange(context, name);
-  const script = scriptInParts(`${apiPortShell}${readinessShell("ready")}
+  const host = remoteHostOf(context, name);
+  const script = withFramedOutput(`${apiPortShell}${readinessShell("ready")}
 part ready ready
 ${etcdShell(host.address)}
 value via $via
 ${etcdQuestions}`);
   const what = `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`;
-  await waitForAnswer(context, what, 120, async () => {
+  await pollUntilDone(context, what, 120, async () => {
     const options = { what: "asking etcd and the API", deadline: 90 };
-    const facts = await askHost(host, script, options, masterFacts);
+    const facts = await queryHost(host, script, options, masterFacts);
     if (!isReachable(facts)) return { seen: facts.unreachable };
     const { etcd, etcdSeen, readiness: api } = facts;
     if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };

@@ -3,14 +3,14 @@ import { flannelSteps } from "../../actions/plan-flannel.ts";
 import type { NodeFacts } from "../../cluster/master/facts.ts";
 import { hasOperation, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type ListReturn, clientUrlBeside, comingMembers, listReturnStep } from "../../engine/model/joining.ts";
+import { type ListReturn, clientUrlBeside, incomingMembers, listReturnStep } from "../../engine/model/joining.ts";
 import {
   type ListEditor,
   editedList,
   fileEditStep,
-  listEditInWords,
-  nobodyEverLeft,
-  stayingMasterFacts,
+  describeListEdit,
+  noHostEverLeft,
+  requireMasterFacts,
 } from "../../engine/model/planner.ts";
 import { asJoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -20,7 +20,7 @@ import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addEndpoint, dropEndpoint } from "../../formats/flanneld.ts";
 import { type Settings, declaredHosts } from "../../formats/settings.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -44,7 +44,7 @@ export function flannelNotWell(step: Step<"restart-flannel">, world: World, chan
 }
 
 export const planFlannel: Planner = (world, change) => {
-  if (nobodyEverLeft(change) || hasOperation(change, "return")) return [];
+  if (noHostEverLeft(change) || hasOperation(change, "return")) return [];
   return planOnEveryHost(world, change, (host, file) => endpointsStep(host, file, world, change));
 };
 
@@ -55,7 +55,7 @@ export function planOnEveryHost(
   editOf: (host: string, file: FileFacts) => Step | undefined,
 ): Step[] {
   const masters = stayingMasters(change).flatMap((host) => {
-    const { files, flanneld } = stayingMasterFacts(world, host);
+    const { files, flanneld } = requireMasterFacts(world, host);
     return flannelSteps(host, files.flanneld && editOf(host, files.flanneld), flanneld);
   });
   const nodes = Object.entries(world.nodes).flatMap(([host, facts]) =>
@@ -76,11 +76,11 @@ export const endpointsEditor = (world: World, change: Change): ListEditor => ({
 });
 
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const list = editedList(host, file, change, { ...endpointsEditor(world, change), coming: comingMembers(change) });
-  return list && fileEditStep(host, list.edit, listEditInWords(list, "the etcd endpoints"), list.dropped);
+  const list = editedList(host, file, change, { ...endpointsEditor(world, change), coming: incomingMembers(change) });
+  return list && fileEditStep(host, list.edit, describeListEdit(list, "the etcd endpoints"), list.dropped);
 }
 
-export const planFlannelIn: Planner = (world, change) => {
+export const planFlannelReturn: Planner = (world, change) => {
   const list: ListReturn = { ...endpointsEditor(world, asJoining(change)), where: "the etcd endpoints", role: "etcd" };
   const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
   return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
@@ -94,6 +94,6 @@ export function refuseUnlearntNodes(listed: HostAddresses, settings: Settings): 
     [name, address].some((word) => words.has(canonicalAddress(word))) ? [] : [name],
   );
   if (!settings.retireNodes || missing.length === 0) return [];
-  const text = `${firstOfList(missing, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
+  const text = `${truncatedList(missing, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
   return [new Refusal("node-unlearnt", text)];
 }

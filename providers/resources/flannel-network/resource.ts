@@ -5,7 +5,7 @@
  * by the next `up`. delete forgets.
  */
 import type { ResourceDefinition, VisitsNodes } from "../../engine/lifecycle/resource-definition.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
@@ -18,16 +18,16 @@ export const flannelNetwork = {
   inputs: ({ nodes }) => ({ nodes: addressesOf(nodes) }),
   outputs: ["left"],
   list: "masters",
-  also: ["nodes"],
-  asks: ["nodes"],
+  updateOn: ["nodes"],
+  extraFacts: ["nodes"],
   plan: planFlannel,
   refuses: ({ settings }, olds, { decision }) =>
     decision?.knewNodes === false ? refuseUnlearntNodes(olds.nodes ?? {}, settings) : [],
-  brief: (steps) => ({
+  summarize: (steps) => ({
     what: "flannel",
-    on: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
+    on: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
   }),
   removals: () => [{ from: "the cluster", plan: planFlannel }],
-  actions: { "restart-flannel": { apply: restartFlannel, unproved: flannelNotWell, changes: "host" } },
-  unanswered: unreachableNodes,
+  actions: { "restart-flannel": { apply: restartFlannel, whyUnverified: flannelNotWell, changes: "host" } },
+  unreachableHosts: unreachableNodes,
 } satisfies ResourceDefinition<{ nodes: HostAddresses }> & VisitsNodes<{ nodes: HostAddresses }>;

@@ -1,5 +1,5 @@
 /** Plans to delete the retired hosts' entries from /etc/hosts, and to put a returning master's back. */
-import { findRestorations, judgeEntries } from "../../checks/hosts-file/verdicts.ts";
+import { findRestorations, classifyHostsEntries } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { hostsCleanedLine } from "../../engine/ledger/ends.ts";
 import { returningHosts, stayingMasters, staysAs, uncleanedHosts } from "../../engine/model/change-hosts.ts";
@@ -8,7 +8,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { withoutEntries } from "../../formats/hosts-file.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -18,7 +18,7 @@ declare module "../../engine/model/step.ts" {
 }
 
 export const planHostsCleanup: Planner = (world, change) => {
-  const edits = Object.entries(judgeEntries(world, change)).flatMap(([host, { file, verdicts }]): Step[] => {
+  const edits = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { file, verdicts }]): Step[] => {
     const deleted = verdicts.filter(({ kept }) => kept === undefined);
     if (deleted.length === 0) return [];
     const names = deleted.map(({ retired }) => retired);
@@ -26,7 +26,7 @@ export const planHostsCleanup: Planner = (world, change) => {
       file.text,
       deleted.flatMap(({ entries }) => entries),
     );
-    const title = `delete the entries of ${firstOfList(names, 5)}`;
+    const title = `delete the entries of ${truncatedList(names, 5)}`;
     return [{ ...fileEditStep(host, { before: file, after }, title, names), apart: true }];
   });
   return [...edits, ...planRecord(world, change)];
@@ -38,7 +38,7 @@ function planRecord({ hostsCleanup }: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (host === undefined || ready.length === 0 || !Object.values(files).every((facts) => isReachable(facts))) return [];
   const lines = ready.flatMap((name) => uncleanedHosts(change)[name]?.id ?? []).map(hostsCleanedLine);
-  const title = `record in ${masterPaths.finished} on every master that /etc/hosts was cleaned up for ${firstOfList(ready, 5)}`;
+  const title = `record in ${masterPaths.finished} on every master that /etc/hosts was cleaned up for ${truncatedList(ready, 5)}`;
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }
 

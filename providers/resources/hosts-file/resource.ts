@@ -5,8 +5,8 @@
  */
 import { recordOnMasters, writeLinesOn } from "../../actions/apply-record-end.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
-import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { planHostsCleanup } from "./plan.ts";
 
@@ -16,15 +16,15 @@ export const hostsFile = {
   /** A cleanup that waits for the restart of the APIs is due when `restart` changes. */
   inputs: ({ restart }) => ({ restart }),
   list: "masters",
-  also: ["restart"],
+  updateOn: ["restart"],
   retiresNodes: "until done",
-  asks: ["hostsCleanup"],
+  extraFacts: ["hostsCleanup"],
   plan: planHostsCleanup,
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const edits = steps.filter((step) => step.do === "edit");
     const names = [...new Set(edits.flatMap(({ takesOut = [] }) => takesOut))];
-    const whose = names.length > 2 ? `${names.length} retired hosts` : hostsInBrief(names, change);
-    const on = `${countedNoun(edits.length, "host")}: delete the entries of ${whose}`;
+    const whose = names.length > 2 ? `${names.length} retired hosts` : formatHosts(names, change);
+    const on = `${pluralize(edits.length, "host")}: delete the entries of ${whose}`;
     return { what: "/etc/hosts", on: edits.length === 0 ? "no entry to delete" : on };
   },
   actions: {

@@ -3,7 +3,7 @@ import { poolsToLeave, putBackStep } from "../../actions/pools/plan-out-of-servi
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { returningMasters } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored, keptTextsOf } from "../../engine/model/joining.ts";
-import { answeredBalancer } from "../../engine/model/planner.ts";
+import { requireBalancerFacts } from "../../engine/model/planner.ts";
 import { identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -14,10 +14,10 @@ import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf } from "../../formats/haproxy/remembered-lines.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** @throws Refusal where a haproxy would stay without a master that has not come back yet */
-export const planPoolsIn: Planner = (world, change) => {
+export const planPoolsReturn: Planner = (world, change) => {
   const names = Object.keys(returningMasters(change));
   const after = afterReturn(change);
   // the steps before make their APIs ready
@@ -46,14 +46,14 @@ export const planPoolsIn: Planner = (world, change) => {
 
 /** Where the masters' server lines stood, by the newest text of each file that has lines of the most masters. */
 function formerLines(balancer: string, world: World, change: Change): KnownLines {
-  const facts = answeredBalancer(world, change, balancer);
+  const facts = requireBalancerFacts(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
   const former = facts.config.withTexts(({ path, text }) => {
     const countMasters = (copy: string): number => {
       const config = facts.config.withTexts((file) => (file.path === path ? copy : file.text));
       const isListed = (host: HostIdentity): boolean =>
         hostServerEntries(config, host).some(({ file }) => file === path);
-      return unlessRefused(() => identities.filter(isListed).length) ?? 0;
+      return undefinedIfRefused(() => identities.filter(isListed).length) ?? 0;
     };
     if (countMasters(text) === identities.length) return text;
     const texts = [text, ...keptTextsOf(balancer, path, world)];

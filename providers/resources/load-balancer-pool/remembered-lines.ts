@@ -15,7 +15,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { withRole } from "../../formats/roles.ts";
-import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** What cannot be put back, with the reason; one line each. */
 export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
@@ -28,7 +28,7 @@ export function unrestorableLines(world: World, change: Change, balancer: string
       return [];
     } catch (error) {
       // whoever rebuilt the file has put it into other sections
-      const isElsewhere = unlessRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
+      const isElsewhere = undefinedIfRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
       return error instanceof Refusal && !isElsewhere ? [error.at(balancer).message] : [];
     }
   });
@@ -53,5 +53,5 @@ export function rememberedLines(world: World, change: Change, balancer: string, 
   const whole = names.every(
     (name) => withLostLines(facts.config, facts, before, name, withStaying(change, stays)) === facts.config,
   );
-  return whole ? (unlessRefused(() => knownLinesOf(facts.config, identities)) ?? before) : before;
+  return whole ? (undefinedIfRefused(() => knownLinesOf(facts.config, identities)) ?? before) : before;
 }

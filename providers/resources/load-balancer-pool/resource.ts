@@ -11,13 +11,13 @@ import type { ResourceDefinition, StoresFacts } from "../../engine/lifecycle/res
 import type { PoolsOutput } from "../../engine/model/inputs.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
-import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import { usualApiPort, withPort } from "../../formats/addresses.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { rememberedLines, unrestorableLines } from "./remembered-lines.ts";
 
 interface PoolInputs {
@@ -41,37 +41,37 @@ export const loadBalancerPool = {
   outputs: ["pools"],
   list: "servers",
   retiresNodes: "until done",
-  also: ["loadBalancer", "config", "service"],
+  updateOn: ["loadBalancer", "config", "service"],
   plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const on = steps.map(({ host }) => host);
     const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
     const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
     const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
     const isNodes = gone.every((name) => isLeavingNode(name, change));
-    const pools = isNodes ? escapeControls(firstOfList([...new Set(sections.map(backendOf))], 4)) : "the pools";
+    const pools = isNodes ? escapeControls(truncatedList([...new Set(sections.map(backendOf))], 4)) : "the pools";
     const done = [
-      ...(added.length > 0 ? [`${hostsInBrief(added, change)} into the pools`] : []),
-      ...(gone.length > 0 ? [`${hostsInBrief(gone, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
+      ...(added.length > 0 ? [`${formatHosts(added, change)} into the pools`] : []),
+      ...(gone.length > 0 ? [`${formatHosts(gone, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
     ];
     return {
       what: "balancers",
-      on: `${hostsInBrief(on, change)}: ${done.join(", ") || "lost server lines back"}, reload`,
+      on: `${formatHosts(on, change)}: ${done.join(", ") || "lost server lines back"}, reload`,
     };
   },
   removals: ({ loadBalancers }) =>
     Object.keys(loadBalancers).map((name) => ({ from: "the cluster", foothold: "server", plan: planBalancer(name) })),
   actions: {
-    balance: { apply: editPools, unproved: serversNotUp, changes: "host" },
+    balance: { apply: editPools, whyUnverified: serversNotUp, changes: "host" },
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
   },
-  carry: (world, change, { loadBalancer }, { lines = {} }) => ({
+  storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({
     lines: rememberedLines(world, change, loadBalancer, lines),
   }),
-  learns: ({ loadBalancer, lines = {} }, learnt) => ({ lines: { ...learnt.lines, [loadBalancer]: lines } }),
+  sharedFacts: ({ loadBalancer, lines = {} }, learnt) => ({ lines: { ...learnt.lines, [loadBalancer]: lines } }),
   notes: (world, change, { loadBalancer, lines = {} }) => unrestorableLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
-  facts: (world, _change, { loadBalancer }) => {
+  liveOutputs: (world, _change, { loadBalancer }) => {
     const pools = poolsOutputOf(world, loadBalancer);
     return pools ? { pools } : {};
   },

@@ -41,12 +41,12 @@ export const masterBackup = {
   inputs: ({ backup: { stamp } }) => ({ stamp }),
   outputs: ["backups"],
   list: "masters",
-  also: ["stamp"],
+  updateOn: ["stamp"],
   plan: (world, change) => [
     ...planBackups(world, change),
     pruneStep(change.settings.backup, leavingOutOfService(world, change)),
   ],
-  brief: (steps, _world, change) => ({
+  summarize: (steps, _world, change) => ({
     what: "back up",
     on: `${steps.filter((step) => step.do === "backup").length} masters, there and in ${change.settings.backup.archive}`,
   }),
@@ -56,7 +56,7 @@ export const masterBackup = {
       apply: backUp,
       // CertificateAuthority plans from the new holder's archives
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
-      unproved: () => "a backup counts only once both copies are verified",
+      whyUnverified: () => "a backup counts only once both copies are verified",
     },
   },
   remember: (records, { backups = {}, pending }) => ({

@@ -5,7 +5,7 @@ import type { RestartRequest } from "../../cluster/master/crash-log.ts";
 import { apiManifestPath, restartValue, withRestartAnnotation } from "../../cluster/master/restart-annotation.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
@@ -36,7 +36,7 @@ export async function requestRestart(
   name: string,
   { time, manifest }: PreparedRestart,
 ): Promise<RestartRequest> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   context.say(`${name}: restarting the API`);
   const obstacle = manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, time);
   if (obstacle === undefined) return { method: "new pod", time, remark: "" };

@@ -5,7 +5,7 @@ import { askReadiness, listeningProcess, restartSeconds } from "../../actions/st
 import { renewalsIn } from "../../cluster/api/facts.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
-import { answerParts } from "../../cluster/host/framed-output.ts";
+import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
 import {
   type RestartRequest,
   backOffsScript,
@@ -18,11 +18,11 @@ import {
 } from "../../cluster/master/crash-log.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import {
-  askForOutput,
-  hostOfChange,
-  permitChange,
+  queryOutput,
+  remoteHostOf,
+  requireChangeAllowed,
   shortPause,
-  waitForAnswer,
+  pollUntilDone,
 } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
@@ -37,10 +37,10 @@ export async function restartMaster(given: StepContext, step: Step<"restart-mast
   // in a return, this step comes once the returning master serves
   const context = { ...given, change: afterReturn(given.change) };
   await awaitOtherMasters(context, step.node);
-  const prepared = await prepareRestart(hostOfChange(context, step.host));
+  const prepared = await prepareRestart(remoteHostOf(context, step.host));
   await takeOutOfPools(context, step.balancers, step.node, () => controllersAreLed(context, step.host));
   const before = await listeningProcess(context, step.host, step.port);
-  await permitChange(context);
+  await requireChangeAllowed(context);
   await withdrawEndpoint(context, step.host);
   await restartApi(context, step, before, prepared);
   await putBackInAllPools(context, step.balancers, step.node);
@@ -50,7 +50,7 @@ export async function restartMaster(given: StepContext, step: Step<"restart-mast
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const others = stayingMasters(context.change).filter((name) => name !== node.name);
   if (others.length === 0) return;
-  await waitForAnswer(context, "another master's API is ready", restartSeconds, async () => {
+  await pollUntilDone(context, "another master's API is ready", restartSeconds, async () => {
     const answers = await Promise.all(others.map((name) => askReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
@@ -74,13 +74,13 @@ async function restartApi(
     const seen = `the old process still listens on port ${port}; check that the node service runs there`;
     const isStopped = async () =>
       (await listeningProcess(context, name, port)) === before ? { seen } : { done: true };
-    await waitForAnswer(context, `${name}: the kubelet replaces the API's pod`, stopSeconds, isStopped, shortPause);
+    await pollUntilDone(context, `${name}: the kubelet replaces the API's pod`, stopSeconds, isStopped, shortPause);
   }
   await withdrawEndpoint(context, name);
   const saidLast = watchSlowStart(context, name, port, request);
   // who listens is asked until a new process answers: it costs a host that is starting its API more than readiness
   let [pid, isAnswering] = ["", false];
-  const readiness = await waitForAnswer(
+  const readiness = await pollUntilDone(
     context,
     `${name}: api ready again`,
     restartSeconds,
@@ -114,10 +114,10 @@ export async function controllersAreLed(context: StepContext, name: string): Pro
   const [through = ""] = stayingMasters(context.change);
   let leases: WatchedLeases = {};
   const what = `the controllers are led before the API of ${name} restarts`;
-  await waitForAnswer(context, what, takeoverSeconds, async () => {
-    const stdout = await askForOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
+  await pollUntilDone(context, what, takeoverSeconds, async () => {
+    const stdout = await queryOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
     const now = Date.now() / 1000;
-    leases = watchLeases(leases, renewalsIn(answerParts(stdout)), now);
+    leases = watchLeases(leases, renewalsIn(parseFramedOutput(stdout)), now);
     const idle = unrenewedLeases(leases, now);
     return idle.length === 0 ? { done: true } : { seen: idle.join("; ") };
   });
@@ -168,14 +168,11 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
 }
 
 const askBackOffs = (context: StepContext, name: string, { time }: RestartRequest): Promise<number[]> =>
-  askForOutput(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20).then(
-    parseBackOffs,
-    () => [],
-  );
+  queryOutput(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20).then(parseBackOffs, () => []);
 
 async function askLastWords(context: StepContext, name: string): Promise<string> {
   try {
-    const stdout = await askForOutput(context, name, lastWordsScript, "asking what its API said last", 30);
+    const stdout = await queryOutput(context, name, lastWordsScript, "asking what its API said last", 30);
     return lastWordsIn(redact(stdout, []));
   } catch (error) {
     return `(its log could not be read: ${messageOf(error)})`;

@@ -3,7 +3,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type ListReturn, listReturnStep, noProxyItems } from "../../engine/model/joining.ts";
-import { stayingMasterFacts } from "../../engine/model/planner.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
 import { afterReturn, asJoining } from "../../engine/model/returns.ts";
 import type { Planner } from "../../engine/model/world.ts";
@@ -12,7 +12,7 @@ import { addNoProxy, withMasterCount } from "../../formats/master-config.ts";
 import { clientUrlsEditor, keepingFileTime, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
 
 /** Nothing is restarted: a running API works without the added endpoint. */
-export const planMasterConfigIn: Planner = (world, change) => {
+export const planMasterConfigReturn: Planner = (world, change) => {
   const joining = asJoining(change);
   const { add, drop } = clientUrlsEditor(world, joining, () => Object.keys(stayingHosts(change)));
   const config: ListReturn = {
@@ -33,7 +33,7 @@ export const planMasterConfigIn: Planner = (world, change) => {
       ),
   };
   return stayingMasters(change).flatMap((host) => {
-    const { masterConfig, masterEnv } = stayingMasterFacts(world, host).files;
+    const { masterConfig, masterEnv } = requireMasterFacts(world, host).files;
     const edits = [
       listReturnStep(host, masterConfig, config, world, change),
       listReturnStep(host, masterEnv, env, world, change),
@@ -45,10 +45,10 @@ export const planMasterConfigIn: Planner = (world, change) => {
 /** The restarts of the APIs that would know too few members. They come last, once the returning master serves. */
 export const planRestartsAfterReturn: Planner = (world, change) => {
   if (change.settings.restart !== "now") return [];
-  const edits = planMasterConfigIn(world, change).flatMap((step) =>
+  const edits = planMasterConfigReturn(world, change).flatMap((step) =>
     step.do === "edit" && step.edit.before.path === masterPaths.masterConfig ? [step.host] : [],
   );
   return mastersInRestartOrder(world, change)
-    .filter((host) => knowsTooFewMembers(stayingMasterFacts(world, host), change, edits.includes(host)))
+    .filter((host) => knowsTooFewMembers(requireMasterFacts(world, host), change, edits.includes(host)))
     .map((host) => restartStep(host, world, afterReturn(change)));
 };

@@ -14,17 +14,17 @@ import {
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { clientUrlBeside, comingMembers, noProxyItems } from "../../engine/model/joining.ts";
+import { clientUrlBeside, incomingMembers, noProxyItems } from "../../engine/model/joining.ts";
 import {
   type EditedList,
   type ListEditor,
   editedList,
   fileEditStep,
-  isAtRest,
-  listEditInWords,
-  nobodyEverLeft,
-  nobodyLeaves,
-  stayingMasterFacts,
+  hasNoOperations,
+  describeListEdit,
+  noHostEverLeft,
+  noHostLeaves,
+  requireMasterFacts,
 } from "../../engine/model/planner.ts";
 import { haproxyNames, isOutOfPool } from "../../engine/model/pools.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
@@ -42,7 +42,7 @@ import {
   isEtcdUrl,
   masterCountOf,
 } from "../../formats/master-config.ts";
-import { Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -65,7 +65,7 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
 /** Our mark in a file shows that a run has left the master out, also if the state of that run is lost. */
 const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
   haproxyNames(change)
-    .filter((balancer) => unlessRefused(() => isOutOfPool(world, change, balancer, host, true)))
+    .filter((balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, host, true)))
     .map((balancer) => putBackStep(host, balancer, change));
 
 /**
@@ -89,7 +89,7 @@ export const keepingFileTime = (step: Step): Step =>
 /** Edits master-config.yaml and master.env and restarts the API, one master after the other. */
 export const planMasterConfig: Planner = (world, change) => {
   // an API that has not read its edited file yet is restarted however long ago somebody left
-  if (nobodyEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
+  if (noHostEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
     return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
   // those that a killed run left out come first: the others can only go while they are in service
@@ -103,25 +103,25 @@ function needsRestartAnyway(host: string, world: World, change: Change): boolean
 }
 
 function planOnMaster(host: string, world: World, change: Change): { back: Step[]; steps: Step[] } {
-  const facts = stayingMasterFacts(world, host);
+  const facts = requireMasterFacts(world, host);
   const { masterConfig, masterEnv } = facts.files;
   if (masterConfig === undefined)
-    throw new Unanswered(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
+    throw new FactsUnavailable(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
   const config = configStep(host, masterConfig, world, change);
   const env = masterEnv && envStep(host, masterEnv, change);
   const edits = [...(config ? [config] : []), ...(env ? [env] : [])];
   // a running API works without the endpoint of a member that rejoins
-  const onlyAddsMember = nobodyLeaves(change) && adoptedMasters(change).length === 0;
+  const onlyAddsMember = noHostLeaves(change) && adoptedMasters(change).length === 0;
   // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
   const isOutdated =
     (edits.length > 0 && !onlyAddsMember) ||
-    (isApiOlderThanConfig(facts) && !nobodyEverLeft(change)) ||
+    (isApiOlderThanConfig(facts) && !noHostEverLeft(change)) ||
     knowsTooFewMembers(facts, change, config !== undefined);
   const restarts =
     isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
   const restart = restarts ? restartStep(host, world, change) : undefined;
   // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
-  const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, isAtRest(change));
+  const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
   const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
   return {
     back: out.map((balancer) => putBackStep(host, balancer, change)),
@@ -142,7 +142,7 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
     do: "restart-master",
     host,
     node: identityOf(host, change),
-    port: stayingMasterFacts(world, host).apiPort,
+    port: requireMasterFacts(world, host).apiPort,
     balancers: around,
     title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
     commands: [
@@ -178,7 +178,7 @@ export const noProxyEditor = (change: Change): ListEditor => ({
 
 function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
   const editor = clientUrlsEditor(world, change, (name) => otherHostsThan(name, change));
-  const list = editedList(host, file, change, { ...editor, coming: comingMembers(change) });
+  const list = editedList(host, file, change, { ...editor, coming: incomingMembers(change) });
   return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
 }
 
@@ -187,7 +187,7 @@ function envStep(host: string, file: FileFacts, change: Change): Step | undefine
     ...noProxyEditor(change),
     coming: adoptedMasters(change),
   });
-  return list && fileEditStep(host, list.edit, listEditInWords(list, "NO_PROXY"), list.dropped);
+  return list && fileEditStep(host, list.edit, describeListEdit(list, "NO_PROXY"), list.dropped);
 }
 
 const otherHostsThan = (leaving: string, change: Change): string[] =>
@@ -196,6 +196,6 @@ const otherHostsThan = (leaving: string, change: Change): string[] =>
 /** What the edit did, and nothing besides. */
 function describeConfigEdit(list: EditedList): string {
   const [old, now] = [list.edit.before.text, list.edit.after].map(masterCountOf);
-  const parts = [listEditInWords(list, "etcdClientInfo.urls"), old === now ? "" : `masterCount ${now ?? ""}`];
+  const parts = [describeListEdit(list, "etcdClientInfo.urls"), old === now ? "" : `masterCount ${now ?? ""}`];
   return parts.filter((part) => part !== "").join(", ");
 }

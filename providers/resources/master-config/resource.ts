@@ -7,7 +7,7 @@ import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { leavingMasters } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { restartMaster } from "./apply-restart-api.ts";
 import { apiNotServing, planMasterConfig } from "./plan.ts";
@@ -18,24 +18,24 @@ export const masterConfig = {
   /** `restart` is an input only while it is `later`, so that going back to `now` is an update. */
   inputs: ({ restart }) => (restart === "later" ? { restart } : {}),
   list: "masters",
-  also: ["restart"],
+  updateOn: ["restart"],
   plan: planMasterConfig,
-  brief: (steps, world, change) => {
+  summarize: (steps, world, change) => {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
     const out = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
-    const on = stepHostsInBrief(steps, change);
+    const on = formatStepHosts(steps, change);
     const turns = restarts.length > 1 ? `, one by one${leaderNote(world, change)}` : "";
     return {
       what: restarts.length > 0 ? "restart API" : "masters",
-      on: `${on}${turns}${out.length === 0 ? "" : `, out of ${hostsInBrief(out, change)} meanwhile`}`,
+      on: `${on}${turns}${out.length === 0 ? "" : `, out of ${formatHosts(out, change)} meanwhile`}`,
     };
   },
   removals: () => [{ from: "the cluster", plan: planMasterConfig }],
   actions: {
     "restart-master": {
       apply: restartMaster,
-      unproved: apiNotServing,
-      patience: 90,
+      whyUnverified: apiNotServing,
+      settleSeconds: 90,
       changes: "host, cluster and balancers",
     },
   },

@@ -3,11 +3,11 @@ import { posix } from "node:path";
 import { belongsInHome, placeOnHost } from "../../backup/collect-credentials.ts";
 import { putBackFiles, readBackup } from "../../backup/restore/apply.ts";
 import { packedInTar, readVerifiedFiles } from "../../backup/store/master-archives.ts";
-import { openingBy } from "../../backup/store/open-archive.ts";
+import { decryptionOptionsFor } from "../../backup/store/open-archive.ts";
 import { largestCredential } from "../../cluster/credentials/paths.ts";
 import { putBackInHomeScript } from "../../cluster/credentials/restore-scripts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -23,8 +23,8 @@ export async function restoreCredentials(
   root = "",
 ): Promise<void> {
   const { session, change, say } = context;
-  const host = hostOfChange(context, step.host);
-  const backup = await readBackup(step.archive, openingBy(change.settings.backup.identity));
+  const host = remoteHostOf(context, step.host);
+  const backup = await readBackup(step.archive, decryptionOptionsFor(change.settings.backup.identity));
   const archived = await readVerifiedFiles(backup, step.paths, change.settings, largestCredential);
   const own = archived.filter((file) => !belongsInHome(file));
   const { machineId, files, differences } = await placeOnHost(host, own, root);

@@ -4,10 +4,10 @@ import { sdnNamespace } from "../../cluster/api/sdn.ts";
 import { kubeletQueryCommand } from "../../cluster/commands.ts";
 import { sdnCniFile } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
-import { askHost } from "../../remote/host/host.ts";
+import { queryHost } from "../../remote/host/host.ts";
 import type { SdnHost } from "./network.ts";
 
 /** Seconds for the SDN's pods to start and set up the network. */
@@ -18,25 +18,25 @@ const networkSeconds = 300;
  * container may be running, and if the cluster has no `sdn` pods at all.
  */
 export async function removeStaleCniFile(context: StepContext, { name, through }: SdnHost): Promise<void> {
-  const { pods } = await waitForAnswer(
+  const { pods } = await pollUntilDone(
     context,
     "the SDN's pods are listed",
     60,
     async () => {
-      const facts = await probeSdnPods(hostOfChange(context, through));
+      const facts = await probeSdnPods(remoteHostOf(context, through));
       return "unknown" in facts ? { seen: facts.unknown } : { done: facts };
     },
     2,
   );
   if (pods.length === 0 || pods.some(({ node }) => node === nodeNameOf(name, context.change))) return;
-  await permitChange(context);
-  await hostOfChange(context, name).run(sh`rm -f ${sdnCniFile}`, { what: "removing the stale CNI file", deadline: 30 });
+  await requireChangeAllowed(context);
+  await remoteHostOf(context, name).run(sh`rm -f ${sdnCniFile}`, { what: "removing the stale CNI file", deadline: 30 });
 }
 
 /** The pod has no readiness probe, so the CNI file must be there too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
   const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
-  await waitForAnswer(
+  await pollUntilDone(
     context,
     `the pod network of ${sdn.name} works (${hint})`,
     networkSeconds,
@@ -49,7 +49,7 @@ export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<
 }
 
 async function findNetworkFault(context: StepContext, { name, through }: SdnHost): Promise<string | undefined> {
-  const facts = await probeSdnPods(hostOfChange(context, through));
+  const facts = await probeSdnPods(remoteHostOf(context, through));
   if ("unknown" in facts) return facts.unknown;
   // without any such pod, something else runs the network
   if (facts.pods.length === 0) return undefined;
@@ -74,5 +74,5 @@ export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost):
 async function succeeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {
   const script = `{ ${command}; } >/dev/null 2>&1 && echo yes`;
   const isYes = (stdout: string): boolean => stdout.split("\n").includes("yes");
-  return (await askHost(hostOfChange(context, host), script, { what, deadline: 60 }, isYes)) === true;
+  return (await queryHost(remoteHostOf(context, host), script, { what, deadline: 60 }, isYes)) === true;
 }

@@ -8,7 +8,7 @@ import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { masterLogsCommand, ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange, queryNodes, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed, queryNodes, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
@@ -26,7 +26,7 @@ export async function startNodeService(
   if (first !== undefined) await prepareFirstStart(context, host, first);
   if (sdn !== undefined) await removeStaleCniFile(context, sdn);
   const script = `${unitCommand("enable", unit)} 2>&1 && ${unitCommand("start", unit)} 2>&1`;
-  await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
+  await remoteHostOf(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }
 
 /** Waits until the port is listened on, and an API until it is ready too. */
@@ -34,12 +34,12 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   const { host, manifest, port, sdn } = step;
   if (sdn !== undefined) {
     await awaitNetworkBeforeApi(context, sdn);
-    await permitChange(context);
+    await requireChangeAllowed(context);
   }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === apiPod.manifest;
   const logs = `\`${masterLogsCommand(isApi ? "api" : "controllers")}\` there tells why not`;
-  await waitForAnswer(
+  await pollUntilDone(
     context,
     `${host}: ${isApi ? "API ready" : "controllers running"} (${logs})`,
     restartSeconds,
@@ -54,9 +54,9 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
 /** Taints come first, to keep pods off; the last command notes on the Node that all is put back. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
   const run = async (words: readonly string[]): Promise<void> => {
-    await permitChange(context);
+    await requireChangeAllowed(context);
     const options = { what: `putting the Node ${step.node} back`, deadline: 60 };
-    await hostOfChange(context, step.host).run(ocAsAdmin(words), options);
+    await remoteHostOf(context, step.host).run(ocAsAdmin(words), options);
   };
   await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
   for (const words of step.first) await run(words);
@@ -78,7 +78,7 @@ const awaitNode = (
   what: string,
   isSo: (node: ClusterNode) => boolean,
 ): Promise<boolean> =>
-  waitForAnswer(
+  pollUntilDone(
     context,
     `the Node ${step.node} ${what}`,
     nodeSeconds,
@@ -93,12 +93,12 @@ const awaitNode = (
 
 /** The SDN's controller creates a HostSubnet for each new Node. A cluster without any has left the SDN since. */
 const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
-  waitForAnswer(
+  pollUntilDone(
     context,
     `the Node ${node} has a HostSubnet`,
     nodeSeconds,
     async () => {
-      const facts = await probeEgress(hostOfChange(context, host));
+      const facts = await probeEgress(remoteHostOf(context, host));
       if ("unknown" in facts) return { seen: facts.unknown };
       return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
         ? { done: facts }

@@ -5,7 +5,7 @@ import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import { type LookAccess, answeringMasters } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, answeringMasters } from "../../engine/lifecycle/fact-access.ts";
 import { hasOperation, returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
@@ -17,7 +17,7 @@ import { haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
 /** The part `forReturn` of the world, and the facts that empty machines will have. Never throws. */
-export async function lookForReturn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isDue = (name: string): boolean => !isNodeRestored(name, world, change);
   const empty = mapValues(returningHosts(change), ({ address, anew }, name) => {
@@ -47,7 +47,7 @@ export async function lookForReturn(session: LookAccess, world: World, change: C
   };
 }
 
-async function lookAtKeptTexts(session: LookAccess, world: World, change: Change): Promise<ReturnFacts["kept"]> {
+async function lookAtKeptTexts(session: FactSource, world: World, change: Change): Promise<ReturnFacts["kept"]> {
   const { settings } = change;
   const words = Object.keys(returningHosts(change))
     .map((name) => hostPatterns(name, identityOf(name, change).addresses).short)

@@ -3,7 +3,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { retiredMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type OwnLists, keptTextsOf, urlDifferences } from "../../engine/model/joining.ts";
-import { stayingMasterFacts } from "../../engine/model/planner.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf } from "../../formats/addresses.ts";
 import { addEndpoint, dropEndpoint, endpointsIn } from "../../formats/flanneld.ts";
 import {
@@ -15,11 +15,11 @@ import {
   noProxyList,
   withMasterCount,
 } from "../../formats/master-config.ts";
-import { unlessRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** The returning master's own /etc/sysconfig/flanneld. */
 export function withCurrentEndpoints(text: string, lists: OwnLists): string {
-  const theirs = endpointsIn(stayingMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
+  const theirs = endpointsIn(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
   const { lacking, stale } = urlDifferences(endpointsIn(text), theirs, lists);
   const added = lacking.reduce((now, url) => addEndpoint(now, () => url), text);
   return stale.reduce((now, host) => dropEndpoint(now, host).text, added);
@@ -27,7 +27,7 @@ export function withCurrentEndpoints(text: string, lists: OwnLists): string {
 
 /** The returning master's own master-config.yaml. */
 export function withCurrentClientUrls(text: string, lists: OwnLists): string {
-  const theirs = clientUrls(stayingMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
+  const theirs = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
   const { lacking, stale } = urlDifferences(clientUrls(text), theirs, lists);
   const count = stayingMasters(lists.change).length;
   const added = lacking.reduce((now, url) => addClientUrl(now, url), withMasterCount(text, count));
@@ -37,7 +37,7 @@ export function withCurrentClientUrls(text: string, lists: OwnLists): string {
 /** The returning master's own master.env. */
 export function withCurrentNoProxy(text: string, lists: OwnLists): string {
   const { peer, world, change } = lists;
-  const theirs = stayingMasterFacts(world, peer).files.masterEnv?.text ?? "";
+  const theirs = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
   const masters = stayingMasters(change).map((master) => identityOf(master, change));
   const added = addNoProxy(text, (items, key) => {
     const ofMasters = masters
@@ -61,13 +61,13 @@ function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists
   // copies are read only on remaining hosts, so this leaves out the other returning masters
   const remaining = stayingMasters(change).filter((master) => master === peer || world.forReturn?.kept[master]);
   const [first = [], ...others] = remaining.map((master) =>
-    noProxyList(stayingMasterFacts(world, master).files.masterEnv?.text ?? "", key),
+    noProxyList(requireMasterFacts(world, master).files.masterEnv?.text ?? "", key),
   );
   const identity = identityOf(name, change);
   // files from an archive may be older than any copy
   const copies = world.forReturn?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
   const atRetirement = copies
-    .map((copy) => unlessRefused(() => noProxyList(copy, key)) ?? [])
+    .map((copy) => undefinedIfRefused(() => noProxyList(copy, key)) ?? [])
     .find((items) => items.some((item) => isAddressOf(identity, item)));
   return [...new Set(first)]
     .filter((item) => others.every((items) => items.includes(item)) && atRetirement?.includes(item) !== true)

@@ -16,7 +16,7 @@ import { type ReturningMaster, stayingMasters } from "../../engine/model/change-
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember } from "../../engine/model/members.ts";
-import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../../engine/model/planner.ts";
+import { requireClusterFacts, editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import {
   afterReturn,
   asJoining,
@@ -29,7 +29,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { hostApiPort } from "../../formats/addresses.ts";
 import { type FileFacts, ifKnown } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { escapeControls, firstOfList, sh } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList, sh } from "../../formats/text/quote.ts";
 import { type SdnHost, sdnHostOf } from "./network.ts";
 import { firstStartOf, lostMemberSteps, restoreSteps, takeOutSteps } from "./new-machine/plan.ts";
 import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from "./own-lists.ts";
@@ -60,7 +60,7 @@ export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.ma
 
 export function planOwnSteps(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];
-  const facts = stayingMasterFacts(world, name);
+  const facts = requireMasterFacts(world, name);
   const first = firstStartOf(name, facts, world, change);
   const sdn = sdnHostOf(name, world, change);
   const start = serviceSteps(name, facts, first, sdn);
@@ -109,7 +109,7 @@ function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: 
  * @param isFirstStartDue the first start of a new machine follows, which makes flanneld read its file
  */
 function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
-  const facts = stayingMasterFacts(world, name);
+  const facts = requireMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
     const made = file && editOfHostFile(name, file, edit);
     return made ? [fileEditStep(name, made, title, [])] : [];
@@ -139,7 +139,7 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
 }
 
 export const formatSkippedKubeconfigs = (paths: readonly string[]): string =>
-  `not put back, since the user or the home folder is gone or has changed: ${escapeControls(firstOfList(paths, 12))}`;
+  `not put back, since the user or the home folder is gone or has changed: ${escapeControls(truncatedList(paths, 12))}`;
 
 function credentialSteps(host: string, world: World): Step[] {
   const missing = missingCredentials(host, world);
@@ -208,7 +208,7 @@ function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: W
 }
 
 function nodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
-  answeredCluster(world);
+  requireClusterFacts(world);
   const { left, marks, anew } = master;
   const sdn = sdnHostOf(node, world, change);
   const called = nodeNameOf(node, change);

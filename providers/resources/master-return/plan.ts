@@ -3,8 +3,8 @@ import { apiPod } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
-import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
+import { type PartSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { onLine, planOwnSteps } from "./plan-host.ts";
 
 const lineOrder = ["make ready", "etcd", "switch on", "node"];
@@ -26,9 +26,9 @@ export const planReturn: Planner = (world, change) => {
 };
 
 /** @param steps those of one line */
-export function returnInBrief(steps: readonly Step[], _world: World, change: Change): PartBrief {
+export function returnInBrief(steps: readonly Step[], _world: World, change: Change): PartSummary {
   const what = steps[0]?.line ?? "";
-  const hosts = stepHostsInBrief(steps, change);
+  const hosts = formatStepHosts(steps, change);
   const has = (words: Readonly<Partial<Record<Step["do"], string>>>): string =>
     [...new Set(steps.flatMap((step) => words[step.do] ?? []))].join(", ");
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
@@ -36,7 +36,7 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
   const joining = steps.filter((step) => step.do === "join-member");
   const pods = steps.map((step) => ("manifest" in step && step.manifest === apiPod.manifest ? "API" : "controllers"));
   const on: Readonly<Record<string, string>> = {
-    "/etc/hosts": `${countedNoun(steps.length, "host")}: put back its entries`,
+    "/etc/hosts": `${pluralize(steps.length, "host")}: put back its entries`,
     "make ready": `${hosts}: ${has({
       "restore-master": "its files from its archive",
       "take-out": "out of the pools",
@@ -47,11 +47,11 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
       "set-aside-data": "etcd's old data aside",
       "start-node-service": "node service on",
     })}`,
-    etcd: `${lost.map((id) => `remove dead member ${id}, `).join("")}join ${stepHostsInBrief(joining, change)}, wait until it is as far as the others`,
+    etcd: `${lost.map((id) => `remove dead member ${id}, `).join("")}join ${formatStepHosts(joining, change)}, wait until it is as far as the others`,
     "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
-    node: `${hostsInBrief(nodes, change)}: Node Ready, schedulable, its labels`,
+    node: `${formatHosts(nodes, change)}: Node Ready, schedulable, its labels`,
     files: `${hosts}: back in their lists; no restart`,
-    flannel: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
+    flannel: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
     "restart API": `${hosts}: otherwise too few etcd members are known there`,
     balancers: `${hosts}: its lines back where they stood, UP`,
   };

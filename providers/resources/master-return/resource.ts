@@ -7,7 +7,7 @@
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
-import { isAtRest } from "../../engine/model/planner.ts";
+import { hasNoOperations } from "../../engine/model/planner.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
 import { putMasterOnMachine, removeLostMember, takeOutUntilReady } from "./new-machine/apply.ts";
@@ -18,23 +18,23 @@ export const masterReturn = {
   name: "return",
   outputs: ["afterwards"],
   list: "masters",
-  asks: ["forReturn", "hostsRestore", "returnEgress"],
+  extraFacts: ["forReturn", "hostsRestore", "returnEgress"],
   plan: planReturn,
-  brief: returnInBrief,
+  summarize: returnInBrief,
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
-    "restore-master": { apply: putMasterOnMachine, changes: "host", patience: 60 },
+    "restore-master": { apply: putMasterOnMachine, changes: "host", settleSeconds: 60 },
     "take-out": { apply: takeOutUntilReady },
     "remove-lost-member": { apply: removeLostMember },
     "start-node-service": { apply: startNodeService },
-    "enable-manifest": { apply: enableManifest, patience: 90 },
+    "enable-manifest": { apply: enableManifest, settleSeconds: 90 },
     "restore-node": { apply: restoreNode },
   },
   renewsOutputs: "always",
   // the earlier resources wrote their outputs before the master was back
-  facts: (world, change, _inputs, { afterwards: last = {} }) => {
+  liveOutputs: (world, change, _inputs, { afterwards: last = {} }) => {
     // They are kept up to date here until an operation updates the earlier resources.
-    const isCurrent = hasOperation(change, "return") || (isAtRest(change) && Object.keys(last).length > 0);
+    const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(last).length > 0);
     return { afterwards: isCurrent ? { ...last, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },
 } satisfies ResourceDefinition<object, { afterwards: Partial<OutputsAfterReturn> }>;

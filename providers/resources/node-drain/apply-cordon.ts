@@ -1,12 +1,12 @@
 /** Nodes are made unschedulable, and schedulable again. */
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, queryNodes } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 
 export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
-  await hostOfChange(context, step.host).run(ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]), {
+  await remoteHostOf(context, step.host).run(ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]), {
     what: `making ${step.node} unschedulable`,
     deadline: 60,
   });
@@ -16,7 +16,7 @@ export async function cordonNode(context: StepContext, step: Step<"cordon">): Pr
 
 /** Undoes our own cordon. */
 export async function uncordonNode(context: StepContext, through: string, node: string): Promise<void> {
-  await hostOfChange(context, through).run(ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]), {
+  await remoteHostOf(context, through).run(ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]), {
     what: `making ${node} schedulable again`,
     deadline: 60,
   });

@@ -1,16 +1,16 @@
 /** Scales routers and the registry, and reports how far the drains of nodes came. */
 import { infrastructureOf, workloadKey } from "../../actions/drain/capacity.ts";
 import { namespacedName } from "../../actions/drain/dry-run.ts";
-import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { leavingHosts } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames, withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { makeSchedulable } from "./apply-put-back.ts";
 import { awaitPods } from "./apply-wait.ts";
 import { scaleWords } from "./plan-nodes.ts";
@@ -23,7 +23,7 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   const { host, workload, from } = step;
   const name = namespacedName(workload);
   const wait = { host, seconds: secondsToSettle, namespaces: [workload.namespace] };
-  const own = (pods: readonly RoomPod[]): RoomPod[] =>
+  const own = (pods: readonly CapacityPod[]): CapacityPod[] =>
     pods.filter((pod) => workloadKey(infrastructureOf(pod)) === workloadKey(workload));
   const pods = await awaitPods(
     context,
@@ -41,12 +41,12 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
     context.say(`${name} is not scaled: each of its pods has found a host`);
     return;
   }
-  await permitChange(context);
-  await hostOfChange(context, host).run(ocAsAdmin(scaleWords({ workload, from, to })), {
+  await requireChangeAllowed(context);
+  await remoteHostOf(context, host).run(ocAsAdmin(scaleWords({ workload, from, to })), {
     what: `scaling ${name}`,
     deadline: 60,
   });
-  await awaitPods(context, { ...wait, what: `${name} has ${countedNoun(to, "pod")}` }, (all) =>
+  await awaitPods(context, { ...wait, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
     own(all).length <= to ? undefined : `it has ${own(all).length}`,
   );
 }
@@ -70,9 +70,9 @@ export async function endBlockedDrains(
   for (const step of steps)
     if (step.do === "drain-node" && step.uncordon && failed.has(step.node))
       back.push((await makeSchedulable(context, step.node, true)).says);
-  const names = (some: readonly string[]): string => firstOfList(some, 8);
+  const names = (some: readonly string[]): string => truncatedList(some, 8);
   return [
-    `${drained.length} of ${countedNoun(all.length, "node")} drained${drained.length === 0 ? "" : `: ${names(drained)}`}; not drained: ${names(blocked)}.`,
+    `${drained.length} of ${pluralize(all.length, "node")} drained${drained.length === 0 ? "" : `: ${names(drained)}`}; not drained: ${names(blocked)}.`,
     ...[...failed.values()].slice(0, mostBlockedShown),
     ...back,
     `No node service was stopped and no Node deleted; ${back.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,

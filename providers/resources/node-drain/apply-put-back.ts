@@ -5,7 +5,7 @@ import { moveManifestBack, waitForPort } from "../../actions/static-pods/apply.t
 import { uncordonCommand } from "../../cluster/commands.ts";
 import { controllersPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { permitChange } from "../../engine/lifecycle/step-context.ts";
+import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { withLeaving, withStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
@@ -55,7 +55,7 @@ async function returnToBalancer(
     const { step, missing } = planBalancerReturn(world, stays, balancer, back.knownLines[balancer] ?? {}, names);
     if (step !== undefined) {
       context.say(`${balancer}: ${step.title}`);
-      await permitChange(context);
+      await requireChangeAllowed(context);
       await editPools({ ...context, change: stays }, step);
     }
     const how = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
@@ -77,7 +77,7 @@ async function returnToBalancer(
 
 async function switchControllersOn(context: StepContext, host: string): Promise<ReturnOutcome> {
   try {
-    await permitChange(context);
+    await requireChangeAllowed(context);
     await moveManifestBack(context, host, controllersPod.manifest);
     await waitForPort(context, host, controllersPod.port, "open");
     return { done: true, says: `${host} runs its controllers again.` };
@@ -97,7 +97,7 @@ export async function makeSchedulable(context: StepContext, node: string, wanted
   if (!wanted)
     return { done: false, says: `${node} stays unschedulable, as it was before this run (${by} changes that).` };
   try {
-    await permitChange(context);
+    await requireChangeAllowed(context);
     await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
     return { done: true, says: `${node} is schedulable again.` };
   } catch (error) {

@@ -1,11 +1,11 @@
 /** Waits for pods: until they are ready again after a drain, or until the scheduler has tried them. */
 import { controllerInWords } from "../../actions/drain/applications.ts";
 import { firstFew } from "../../actions/drain/dry-run.ts";
-import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { askForWorkloads } from "../../cluster/api/collect.ts";
 import { controllerKey } from "../../cluster/api/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { groupBy } from "../../formats/collections.ts";
 
@@ -21,17 +21,17 @@ export function awaitPods(
     readonly seconds: number;
     readonly namespaces: readonly string[];
   },
-  trouble: (pods: readonly RoomPod[]) => string | undefined,
-): Promise<readonly RoomPod[]> {
-  const ask = async (): Promise<{ done: readonly RoomPod[] } | { seen: string }> => {
+  trouble: (pods: readonly CapacityPod[]) => string | undefined,
+): Promise<readonly CapacityPod[]> {
+  const ask = async (): Promise<{ done: readonly CapacityPod[] } | { seen: string }> => {
     context.session.interruption.require();
-    const facts = await askForWorkloads(hostOfChange(context, wait.host), [...new Set(wait.namespaces)]);
+    const facts = await askForWorkloads(remoteHostOf(context, wait.host), [...new Set(wait.namespaces)]);
     if ("unknown" in facts) return { seen: facts.unknown };
     const pods = facts.pods.filter(({ ending }) => !ending);
     const seen = trouble(pods);
     return seen === undefined ? { done: pods } : { seen };
   };
-  return waitForAnswer(context, wait.what, wait.seconds, ask, secondsBetweenLooks);
+  return pollUntilDone(context, wait.what, wait.seconds, ask, secondsBetweenLooks);
 }
 
 /** Without a PDB, nothing else keeps two drains from stopping all pods of an application. */

@@ -3,12 +3,12 @@ import { PassThrough } from "node:stream";
 import { askForBudgets } from "../../actions/collect-cluster.ts";
 import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "../../actions/drain/dry-run.ts";
 import { nodeStanding, nodeStandingInWords } from "../../actions/drain/node-status.ts";
-import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
+import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../../cluster/api/drain-script.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { uncordonCommand } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange, queryPods, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed, queryPods, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Unknown } from "../../formats/facts.ts";
@@ -38,8 +38,8 @@ export async function deleteFinishedPods(
   for (const namespace of new Set(pods.map((pod) => pod.namespace))) {
     const some = pods.filter((pod) => pod.namespace === namespace);
     for (let from = 0; from < some.length; from += podsPerDeletion) {
-      await permitChange(context);
-      const { code, stdout } = await hostOfChange(context, host).run(
+      await requireChangeAllowed(context);
+      const { code, stdout } = await remoteHostOf(context, host).run(
         deletionScript(nodeNameOf(node, context.change), namespace, some.slice(from, from + podsPerDeletion)),
         { what: `deleting finished pods of ${node}`, deadline: 90, ok: "any" },
       );
@@ -48,11 +48,11 @@ export async function deleteFinishedPods(
     }
   }
   const uids = new Set(pods.map(({ uid }) => uid));
-  await waitForAnswer(context, `the finished pods of ${node} are gone`, endingSeconds, async () => {
+  await pollUntilDone(context, `the finished pods of ${node} are gone`, endingSeconds, async () => {
     const left = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
     return left.length === 0 ? { done: true } : { seen: firstFew(left.map(namespacedName)) };
   }).catch(async (error: unknown) => {
-    await permitChange(context);
+    await requireChangeAllowed(context);
     context.say(`${messageOf(error)}; the drain is tried all the same`);
   });
 }
@@ -67,7 +67,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   try {
     await awaitEvictedPods(context, step);
     const lost = await drainOrLoseAnswer(context, step);
-    await waitForAnswer(context, `nothing left to move on ${step.node}`, endingSeconds, async () => {
+    await pollUntilDone(context, `nothing left to move on ${step.node}`, endingSeconds, async () => {
       const left = await lookAtPodsLeft(context, step);
       return left.pods.length === 0 ? { done: true } : { seen: podsLeftInWords(step.node, left.pods, left.budgets) };
     }).catch((error: unknown) => {
@@ -75,7 +75,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
     });
   } catch (error) {
     // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
-    await permitChange(context);
+    await requireChangeAllowed(context);
     const elapsed = Math.round((Date.now() - started) / 1000);
     throw new Error(await blockedDrainInWords(context, step, error, elapsed), { cause: error });
   }
@@ -90,7 +90,7 @@ async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise
   } catch (error) {
     const [lost] = unknownOutcomes(error);
     if (lost === undefined) throw error;
-    await permitChange(context);
+    await requireChangeAllowed(context);
     context.say(`the answer to the drain was lost (${lost.message}); asking what is left on ${step.node}`);
     return lost;
   }
@@ -108,7 +108,7 @@ class DrainFailure extends Error {
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
   const { node, flags, timeout } = step;
   const alive = new PassThrough();
-  const drained = hostOfChange(context, step.host).run(evictScript(nodeNameOf(node, context.change), flags, timeout), {
+  const drained = remoteHostOf(context, step.host).run(evictScript(nodeNameOf(node, context.change), flags, timeout), {
     what: `draining ${node}`,
     deadline: timeout + 30,
     stdin: () => alive,
@@ -123,7 +123,7 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
   try {
     for (;;) {
       if ((await Promise.race([ended, waitSeconds(1)])) === "ended") return await drained;
-      await permitChange(context);
+      await requireChangeAllowed(context);
       if (Date.now() - reportedAt < reportSeconds * 1000) continue;
       reportedAt = Date.now();
       const left = await Promise.race([ended, describePodsLeft(context, step)]);
@@ -147,10 +147,10 @@ const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string
 async function lookAtPodsLeft(
   context: StepContext,
   { host, node, pinned }: DrainStep,
-): Promise<{ pods: readonly PodFacts[]; budgets: BudgetFacts | Unknown }> {
+): Promise<{ pods: readonly PodFacts[]; budgets: PdbFacts | Unknown }> {
   const pods = (await queryPods(context, host, node)).filter((pod) => mustMove(pod, pinned));
   if (pods.length === 0) return { pods, budgets: { unknown: "no pod is left" } };
-  return { pods, budgets: await askForBudgets(hostOfChange(context, host), [node], context.change) };
+  return { pods, budgets: await askForBudgets(remoteHostOf(context, host), [node], context.change) };
 }
 
 async function blockedDrainInWords(

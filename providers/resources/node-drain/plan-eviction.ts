@@ -1,7 +1,7 @@
 /** What the drains of masters and of nodes have in common. */
 import { type ReadyPods, controllerInWords, pinnedControllers, podsToMove } from "../../actions/drain/applications.ts";
 import { budgetInWords, firstFew, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
-import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
+import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { ShownStep, Step, Steps } from "../../engine/model/step.ts";
@@ -69,7 +69,7 @@ const movingPodsInWords = (pods: readonly PodFacts[]): string => {
     : `${pods.length} to move: ${some.join(", ")}${pods.length > some.length ? ", …" : ""}`;
 };
 
-function budgetsInWords(node: string, pods: readonly PodFacts[], facts: BudgetFacts | Unknown | undefined): string[] {
+function budgetsInWords(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown | undefined): string[] {
   if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];
   const { blocking, slow } = rehearseDrain(node, pods, facts);
   return [...blocking, ...slow].map(

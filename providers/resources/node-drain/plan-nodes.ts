@@ -1,15 +1,15 @@
 /** Plans the drains of nodes that leave, in waves, and fewer routers or registries where no host is left for them. */
 import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
-import { type Scaling, rehearseRoom } from "../../actions/drain/capacity.ts";
+import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
 import { finishedPodsInTheWay, namespacedName } from "../../actions/drain/dry-run.ts";
 import { ocCommand, uncordonCommand } from "../../cluster/commands.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
-import { answeredCluster } from "../../engine/model/planner.ts";
+import { requireClusterFacts } from "../../engine/model/planner.ts";
 import type { Step, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { Unanswered } from "../../formats/text/refusal.ts";
+import { FactsUnavailable } from "../../formats/text/refusal.ts";
 import { evictionOf, planDeletion } from "./plan-eviction.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -43,9 +43,9 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   if (leavingNodeNames(change).length === 0) return [];
   const { room: facts } = world;
   if (facts !== undefined && "unknown" in facts)
-    throw new Unanswered(`what the pods want could not be asked: ${facts.unknown}`);
-  const room = facts && rehearseRoom(facts, change);
-  const { pods } = answeredCluster(world);
+    throw new FactsUnavailable(`what the pods want could not be asked: ${facts.unknown}`);
+  const room = facts && simulateRescheduling(facts, change);
+  const { pods } = requireClusterFacts(world);
   const masters = stayingMasters(change);
   const atOnce = Math.min(change.settings.drain.atOnce, drainsOnOneMaster * masters.length);
   const waves = wavesOf(nodesToDrain(world, change), atOnce);

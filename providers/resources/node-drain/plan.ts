@@ -8,10 +8,10 @@ import { controllersPod } from "../../cluster/paths.ts";
 import { leavingAs, leavingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
-import { answeredBalancer, answeredCluster, nobodyLeaves } from "../../engine/model/planner.ts";
+import { requireBalancerFacts, requireClusterFacts, noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { type Change, type Planner, type World, isAcceptedGone } from "../../engine/model/world.ts";
+import { type Change, type Planner, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { dropHostServers } from "../../formats/haproxy/edit.ts";
@@ -58,8 +58,8 @@ type PlannedDrain = Step<"drain">;
 
 /** Nodes are made unschedulable first and drained last, so that no pod moves to a host that leaves. */
 export const planDrain: Planner = (world, change) => {
-  if (nobodyLeaves(change)) return [];
-  const { nodes } = answeredCluster(world);
+  if (noHostLeaves(change)) return [];
+  const { nodes } = requireClusterFacts(world);
   const cordons = nodes.flatMap((node) => (isLeavingNode(node.name, change) ? cordonSteps(node, change) : []));
   const steps = [...cordons, ...planMasterDrains(world, change), ...planNodeDrains(world, change)];
   return steps.some(({ line }) => line !== undefined) ? steps.map((step) => ({ line: "drain", ...step })) : steps;
@@ -73,7 +73,7 @@ function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change)
 
 /** While the Node exists: cordon, delete finished pods that are in the way, drain. A gone host is only cordoned. */
 function planMasterDrains(world: World, change: Change): Step[] {
-  const cluster = answeredCluster(world);
+  const cluster = requireClusterFacts(world);
   const through = stayingMasters(change)[0] ?? "";
   const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
   const awaited = planAwaitedPods(leaving, world, change);
@@ -83,9 +83,9 @@ function planMasterDrains(world: World, change: Change): Step[] {
     const cordon = cordonSteps(facts, change);
     const pods = (cluster.pods[node] ?? []).filter(isEvictable);
     const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
-    if (isDrained || isAcceptedGone(node, world, change)) return cordon;
+    if (isDrained || isAcknowledgedGone(node, world, change)) return cordon;
     // hosts that are drained later are put back with it if this drain is blocked
-    const others = leaving.slice(at).filter((name) => !isAcceptedGone(name, world, change));
+    const others = leaving.slice(at).filter((name) => !isAcknowledgedGone(name, world, change));
     return [
       ...cordon,
       ...planDeletion(node, through, finishedPodsInTheWay(node, cluster.pods[node] ?? [], world.budgets)),
@@ -153,7 +153,7 @@ function returnInWords(
       return names.map((name) => {
         const lines = rememberedServers(world, change, balancer, knownLines[balancer] ?? {}, name);
         if (typeof lines === "string") return `#   ${balancer}: ${name} stays out: ${lines}`;
-        const facts = answeredBalancer(world, change, balancer);
+        const facts = requireBalancerFacts(world, change, balancer);
         const load = facts.canReload && !entry.restart ? "reload" : "restart";
         return `#   ${balancer}: put ${lines.join(", ")} of ${name} back where it stood; ${checkCommand(facts)}; ${sh`systemctl ${load} ${entry.service}`}; prove it UP`;
       });

@@ -9,11 +9,11 @@ import type { ResourceDefinition } from "../../engine/lifecycle/resource-definit
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
-import { type PartBrief, hostsInBrief } from "../../engine/pages/outline.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
+import { type PartSummary, formatHosts } from "../../engine/pages/outline.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
-import { firstOfList } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { cordonNode } from "./apply-cordon.ts";
 import { scaleWorkload } from "./apply-nodes.ts";
 import { deleteFinishedPods, drainNode } from "./apply.ts";
@@ -24,9 +24,9 @@ export const nodeDrain = {
   name: "drain",
   list: "masters",
   retiresNodes: "while the Node is there",
-  asks: ["budgets", "room"],
+  extraFacts: ["budgets", "room"],
   plan: planDrain,
-  brief: drainInBrief,
+  summarize: drainInBrief,
   actions: {
     cordon: { apply: cordonNode, changes: "cluster" },
     "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
@@ -38,7 +38,7 @@ export const nodeDrain = {
 
 const mostTurnsNamed = 4;
 
-function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change): PartBrief {
+function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change): PartSummary {
   const scalings = steps.flatMap((step) =>
     step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
   );
@@ -51,14 +51,14 @@ function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change
       ? (ifReachable(cluster)?.pods[step.node] ?? []).filter((pod) => mustMove(pod, step.pinned))
       : [],
   );
-  const count = pods.length === 0 ? "no pod moves" : countedNoun(pods.length, "pod moves", "pods move");
+  const count = pods.length === 0 ? "no pod moves" : pluralize(pods.length, "pod moves", "pods move");
   const waves = groupBy(
     steps.flatMap(({ wave }) => wave ?? []),
     ({ number }) => number,
   );
   if (waves.size === 0) {
-    const some = pods.length === 0 ? "" : `: ${firstOfList(pods.map(namespacedName), 2)}`;
-    return { what: "drain", on: `${hostsInBrief(nodes, change)}: ${count}${some}` };
+    const some = pods.length === 0 ? "" : `: ${truncatedList(pods.map(namespacedName), 2)}`;
+    return { what: "drain", on: `${formatHosts(nodes, change)}: ${count}${some}` };
   }
   const turns = [
     nodes.filter((node) => !isLeavingNode(node, change)),
@@ -66,5 +66,5 @@ function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change
   ].filter((turn) => turn.length > 0);
   if (turns.length > mostTurnsNamed)
     return { what: "drain", on: `${count}: ${nodes.length} hosts in ${turns.length} turns` };
-  return { what: "drain", on: `${count}: ${turns.map((turn) => hostsInBrief(turn, change)).join(", then ")}` };
+  return { what: "drain", on: `${count}: ${turns.map((turn) => formatHosts(turn, change)).join(", then ")}` };
 }

@@ -2,7 +2,7 @@
 import { noteHeartbeats } from "../../actions/collect-cluster.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { disableService, hostOfChange, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { disableService, remoteHostOf, queryNodes } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
@@ -34,7 +34,7 @@ export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
-  await hostOfChange(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
+  await remoteHostOf(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
   // a kubelet that nobody could stop gets the time to register again; the resource's closing look sees it once more
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))

@@ -4,7 +4,7 @@ import type { ServiceFacts } from "../../cluster/host/facts.ts";
 import { leavingAs, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
-import { answeredCluster, leavingMasterFacts } from "../../engine/model/planner.ts";
+import { requireClusterFacts, leavingMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Planner } from "../../engine/model/world.ts";
 
@@ -20,7 +20,7 @@ declare module "../../engine/model/step.ts" {
 export const planNodeRemoval: Planner = (world, change) =>
   Object.keys(leavingAs(change, "node")).flatMap((node): Step[] => {
     const facts = leavingMasterFacts(world, change, node);
-    const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);
+    const there = requireClusterFacts(world).nodes.some((candidate) => candidate.name === node);
     const isPlain = isLeavingNode(node, change);
     // only its Node shows that the machine still works for this cluster
     if (isPlain && !there) return [];

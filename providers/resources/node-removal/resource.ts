@@ -3,7 +3,7 @@
  * is deleted, and proved to stay away. delete forgets.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
-import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import { deleteNode, stopNodeService } from "./apply.ts";
 import { planNodeRemoval } from "./plan.ts";
 
@@ -13,10 +13,10 @@ export const nodeRemoval = {
   list: "masters",
   retiresNodes: "while the Node is there",
   plan: planNodeRemoval,
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
     const flannel = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
-    const who = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : hostsInBrief(nodes, change);
+    const who = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : formatHosts(nodes, change);
     return { what: "node", on: `${who}: node service${flannel ? " and flanneld" : ""} off, Node deleted` };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],

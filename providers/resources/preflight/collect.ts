@@ -1,6 +1,6 @@
 /** Collects the facts for a decision: from every host that the configuration or an unfinished operation is about. */
 import { nodeIndexOf } from "../../checks/nodes/known-nodes.ts";
-import { changeOf, withNothingOpen, withRetirements } from "../../engine/ledger/change.ts";
+import { changeOf, withoutOpenOperations, withRetirements } from "../../engine/ledger/change.ts";
 import type { DecisionFacts } from "../../engine/ledger/decision.ts";
 import { type Ledger, isUnfinished, listOperations } from "../../engine/ledger/ledger.ts";
 import {
@@ -12,7 +12,7 @@ import {
 } from "../../engine/ledger/requests.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns, withRejoining, withStaying } from "../../engine/model/change-edits.ts";
-import { logInsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 
 export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: boolean): Promise<DecisionFacts> {
@@ -24,14 +24,17 @@ export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: 
   const joins = rejoinCandidates(ledger, settings);
   const deleted = deletedMasters(ledger, settings);
   const begun = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
-  const change = changeOf(withRetirements(withNothingOpen(ledger), { ...begun, ...deleted }), chain.basis(settings));
+  const change = changeOf(
+    withRetirements(withoutOpenOperations(ledger), { ...begun, ...deleted }),
+    chain.basis(settings),
+  );
 
   // the cluster is queried through the first master that answers, so those that may be out of it come last
   const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);
   const declared = stayingHosts(change);
   const stays = { ...filterKeys(declared, (name) => !doubtful.has(name)), ...declared };
   const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
-  const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...logInsOf(change) };
+  const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...loginsOf(change) };
   const asks = isFirstRun ? (["undeclared"] as const) : doubtful.size > 0 ? (["allNodes"] as const) : [];
   const wanted = withLogIns(withRejoining(withStaying(change, stays), joins), logIns);
   const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), asks);

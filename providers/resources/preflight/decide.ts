@@ -7,8 +7,8 @@ import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/
 import { decideLateReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
 import { shareRun } from "../../checks/shared-runs.ts";
-import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
-import type { Decision, DecisionFacts, Situation } from "../../engine/ledger/decision.ts";
+import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
+import type { Decision, DecisionFacts, DecisionInput } from "../../engine/ledger/decision.ts";
 import { withRecordedEnds } from "../../engine/ledger/ends.ts";
 import {
   type Ledger,
@@ -22,7 +22,7 @@ import {
 import { withSharedBalancers } from "../../engine/ledger/shared-balancers.ts";
 import { withHostNames } from "../../engine/model/change-edits.ts";
 import { hostNamesOf, membersDown } from "../../engine/model/change-hosts.ts";
-import { withSeenNames } from "../../engine/model/host-names.ts";
+import { withObservedNames } from "../../engine/model/host-names.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -52,11 +52,11 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
   /** The declared hosts, of which these masters come back. */
   const declared = (returning: Ledger): Change =>
-    withSeenNames(world, withHostNames(changeOf(returning, survey), names));
-  const surveyed: Situation = {
+    withObservedNames(world, withHostNames(changeOf(returning, survey), names));
+  const surveyed: DecisionInput = {
     ledger: known,
     world,
-    change: declared(withNothingOpen(known)),
+    change: declared(withoutOpenOperations(known)),
     isFirstRun: context.isFirstRun,
     hasSilentHosts: hasSilentHostsIn(world, survey),
     newId,
@@ -66,8 +66,8 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const returns = decideReturns(surveyed);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
   const change = declared(
-    withOperations(withNothingOpen(known), "master", {
-      ...operationsOn(withNothingOpen(known), "master"),
+    withOperations(withoutOpenOperations(known), "master", {
+      ...operationsOn(withoutOpenOperations(known), "master"),
       ...openReturns,
     }),
   );

@@ -2,14 +2,14 @@
  * Returns, rejoins and adoptions that come from a state without a ledger. Such a state looks the same after a killed
  * run and after a finished one, and since then an administrator may have taken the host out on purpose.
  */
-import type { DecisionFacts, Situation } from "../../engine/ledger/decision.ts";
+import type { DecisionFacts, DecisionInput } from "../../engine/ledger/decision.ts";
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 const resumeRisk = (name: string): string => `resume:${name}`;
 
 /** An operation that the transcript or the administrator confirms as interrupted goes on like a new one. */
-export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: Situation["newId"]): Ledger =>
+export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
   updateOperations(ledger, ({ name, role, operation }) => {
     if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
     // the transcript is about the run that stored `open`; after that, it may be about any other

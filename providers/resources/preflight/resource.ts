@@ -18,7 +18,7 @@ import { addressesOf } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { surveyHosts } from "./collect.ts";
 import { decide } from "./decide.ts";
-import { judgeChange } from "./run-checks.ts";
+import { runPreflightChecks } from "./run-checks.ts";
 
 interface PreflightInputs {
   readonly acknowledge: readonly string[];
@@ -39,8 +39,8 @@ export const preflight = {
   }),
   list: "masters",
   retiresNodes: "until done",
-  also: ["acknowledge", "etcdHosts", "withoutEtcd"],
-  asks: [
+  updateOn: ["acknowledge", "etcdHosts", "withoutEtcd"],
+  extraFacts: [
     "budgets",
     "room",
     "storage",
@@ -61,17 +61,17 @@ export const preflight = {
     const context = { run: session.set, isFirstRun, acknowledged: olds.acknowledge ?? [] };
     return decide(stored, await surveyHosts(session, stored, isFirstRun), context);
   },
-  judge: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
+  checkChange: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
     const again = refuseDeclaredAgain(world, change, before, stored);
     const first =
       again.length > 0 ? again : [...refuseOtherReturn(world, change), ...refuseEmptyMachines(world, change, before)];
     if (first.length > 0) return { refusals: first, passing: [], notes: [] };
     const resumed = resumedRetirements(stored);
-    const judged = judgeChange(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
+    const judged = runPreflightChecks(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
     const isRefused = judged.refusals.length + judged.passing.length > 0;
     return isRefused ? { ...judged, refusals: [...unclear, ...judged.refusals] } : judged;
   },
-  bind: (world, change, { ledger, stored, acknowledged }) => {
+  recordObserved: (world, change, { ledger, stored, acknowledged }) => {
     const masters = linesIn(stored, "master");
     const before = Object.keys(masters).length === 0 ? undefined : masters;
     const identities = identitiesToKeep(world, change, { known: fieldOf(ledger, "identity"), before, acknowledged });

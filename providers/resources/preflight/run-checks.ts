@@ -41,11 +41,11 @@ import { checkLeftovers, refuseAskingInVain } from "../../checks/who-still-asks-
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
-import { type Judgement, type PreflightCheck, joinJudgements } from "../../engine/model/check-result.ts";
+import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
-import { withoutDoubles } from "../../formats/text/refusal.ts";
+import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
 /** These have the leaving nodes among the hosts that leave. */
 const checksOfNodesToo = new Set([
@@ -64,14 +64,14 @@ const checksOfNodesToo = new Set([
  * @param acknowledged the risks that were acknowledged at that time
  * @param resumed the hosts whose retirement was unfinished at that time
  */
-export function judgeChange(
+export function runPreflightChecks(
   world: World,
   change: Change,
   before: HostAddresses | undefined,
   known: RememberedHosts = {},
   acknowledged: readonly string[] = [],
   resumed: readonly string[] = [],
-): Judgement {
+): PreflightResult {
   const cause = refuseCommonSilence(world, change);
   if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
   const unknown = refuseUnknownAddresses(world, change);
@@ -133,8 +133,8 @@ export function judgeChange(
   );
   results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
-  const all = joinJudgements(results);
-  const [refusals, passing] = [withoutDoubles(all.refusals), withoutDoubles(all.passing)];
+  const all = mergeCheckResults(results);
+  const [refusals, passing] = [dedupeRefusals(all.refusals), dedupeRefusals(all.passing)];
   const isPassing = isElectingLeader(world, change);
   return {
     ...all,
@@ -152,7 +152,7 @@ const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
   }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */
-function runCheck(name: string, check: () => Partial<Judgement>): Partial<Judgement> {
+function runCheck(name: string, check: () => Partial<PreflightResult>): Partial<PreflightResult> {
   try {
     return check();
   } catch (error) {

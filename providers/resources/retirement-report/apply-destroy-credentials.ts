@@ -10,9 +10,9 @@ import { isHomeKubeconfig, isRestorable } from "../../cluster/credentials/paths.
 import { destroyableCredentials } from "../../cluster/credentials/table.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { escapeControls, firstOfList, lastLines } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList, lastLines } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { readOwnMachineId } from "../../remote/machine/local-host.ts";
 
@@ -34,7 +34,7 @@ export async function destroyCredentials(
 ): Promise<void> {
   const { session, change, say } = context;
   const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   const there = await probeDestroyableFiles(host, table, root);
   if (there.length === 0) {
     say(`${name}: none of the credentials that may be destroyed is there`);
@@ -63,7 +63,7 @@ export async function destroyCredentials(
   if (left.length > 0) throw new Error(notDestroyed(name, left, errors));
   say(`${name}: ${ours.length} files with credentials are destroyed; the archives in ${folder} hold them`);
   const unsaved = there.filter((file) => !ours.includes(file)).map(({ path }) => path);
-  if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${firstOfList(unsaved, 12)}`);
+  if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
 }
 
 /** @throws Refusal; @returns the host's machine id */

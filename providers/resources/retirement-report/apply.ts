@@ -3,7 +3,7 @@ import { askForProof } from "../../actions/collect-cluster.ts";
 import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { hostNamesOf, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -25,7 +25,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
     notSwept: step.notSwept,
     seen:
       step.gone === undefined
-        ? await probeCredentials(hostOfChange(context, step.host), table)
+        ? await probeCredentials(remoteHostOf(context, step.host), table)
         : { unreachable: step.gone },
     backupDirectory,
     as: step.as,
@@ -47,7 +47,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
   const masters = stayingMasters(change);
   const started = Date.now();
   let [proof, questions] = [{ ...noProgress, first: learnt.heard }, 0];
-  const troubles = await waitForAnswer(
+  const troubles = await pollUntilDone(
     context,
     "the cluster goes on as before",
     mostProofSeconds,
@@ -64,7 +64,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
         since: step.since,
         elapsed,
       });
-      // end before `waitForAnswer` would call it a failure
+      // end before `pollUntilDone` would call it a failure
       return elapsed >= mostProofSeconds - 1 || !current.some(({ passes }) => passes)
         ? { done: current.map(({ says }) => says) }
         : { seen: current.map(({ says }) => says).join("; ") };

@@ -7,7 +7,7 @@ import { type RetiredAs, destroyableCredentials } from "../../cluster/credential
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { isAtRest } from "../../engine/model/planner.ts";
+import { hasNoOperations } from "../../engine/model/planner.ts";
 import { staysOtherwise } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
@@ -87,7 +87,7 @@ export const mostProofSeconds = 120;
 /** One step, when somebody leaves or joins. It changes nothing. */
 export function planProof(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
-  if (isAtRest(change) || host === undefined) return [];
+  if (hasNoOperations(change) || host === undefined) return [];
   const since = Math.max(0, ...stayingMasters(change).map((name) => startOfApi(world, name)));
   const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${mostProofSeconds} s at most; nothing is changed`;
   return [{ do: "prove-cluster", host, since, title }];

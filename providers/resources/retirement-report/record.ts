@@ -8,7 +8,7 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { KeptCredential, RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface RetiredHost {
   readonly name: string;
@@ -133,6 +133,6 @@ function grouped(kept: readonly KeptCredential[]): string[] {
     const paths = some.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
     const until = ends.length === 0 ? "" : `, valid until ${ends.at(-1)?.slice(0, 10) ?? ""}`;
     const who = subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
-    return `  ${what}${until}${who}: ${firstOfList(paths, 12)}`;
+    return `  ${what}${until}${who}: ${truncatedList(paths, 12)}`;
   });
 }

@@ -4,7 +4,7 @@ import { type ClusterBefore, controllerKey } from "../../cluster/api/facts.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
 import type { NodeBeat, PendingPod, ProofFacts } from "../../cluster/api/progress.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface Trouble {
   readonly says: string;
@@ -128,7 +128,7 @@ function troublesByReason<T extends { readonly name: string }>(
 ): Trouble[] {
   return [...groupBy(some, reason)].map(([why, group]) => {
     const names = group.map(({ name }) => name);
-    const { says, passes } = head(firstOfList(names, mostNames), group.length === 1, group[0]);
+    const { says, passes } = head(truncatedList(names, mostNames), group.length === 1, group[0]);
     return { says: `${says}${why}`, passes };
   });
 }

@@ -9,7 +9,7 @@ import type { ResourceDefinition } from "../../engine/lifecycle/resource-definit
 import { retiringHosts } from "../../engine/model/change-hosts.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
-import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { proveCluster, reportRetirement } from "./apply.ts";
@@ -21,21 +21,21 @@ export const retirementReport = {
   outputs: ["report"],
   list: "masters",
   retiresNodes: "until done",
-  asks: ["leftovers", "sdn"],
+  extraFacts: ["leftovers", "sdn"],
   plan: (world, change) => [...planProof(world, change), ...planReport(world, change), ...planEnd(change)],
-  brief: (steps, _world, change) => {
+  summarize: (steps, _world, change) => {
     const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
     if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
     if ([...retiringHosts(change), ...leavingNodeNames(change)].length === 0)
       return {
         what: "report",
-        on: `Nodes and controllers; who still names the etcd of ${hostsInBrief(leaving, change)}`,
+        on: `Nodes and controllers; who still names the etcd of ${formatHosts(leaving, change)}`,
       };
     const cleared = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
-    const where = cleared.length === leaving.length ? "there" : `on ${hostsInBrief(cleared, change)}`;
+    const where = cleared.length === leaving.length ? "there" : `on ${formatHosts(cleared, change)}`;
     return {
       what: "report",
-      on: `Nodes and controllers; who still names ${leaving.length > 2 ? "them" : hostsInBrief(leaving, change)}; credentials ${cleared.length === 0 ? "there" : `${where} are destroyed`}`,
+      on: `Nodes and controllers; who still names ${leaving.length > 2 ? "them" : formatHosts(leaving, change)}; credentials ${cleared.length === 0 ? "there" : `${where} are destroyed`}`,
     };
   },
   always: true,

@@ -1,6 +1,6 @@
 /** ServiceEndpoints: the addresses of the `kubernetes` service. */
 import { leavingAs, stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { answeredCluster, nobodyLeaves } from "../../engine/model/planner.ts";
+import { requireClusterFacts, noHostLeaves } from "../../engine/model/planner.ts";
 import type { Planner } from "../../engine/model/world.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -11,9 +11,9 @@ declare module "../../engine/model/step.ts" {
 
 /** The kubernetes service must name exactly the masters that stay; the APIs see to that, this waits. */
 export const planEndpoints: Planner = (world, change) => {
-  if (nobodyLeaves(change)) return [];
+  if (noHostLeaves(change)) return [];
   const wanted = Object.values(stayingAs(change, "master")).toSorted();
-  const stale = answeredCluster(world).endpoints.addresses.filter((address) =>
+  const stale = requireClusterFacts(world).endpoints.addresses.filter((address) =>
     Object.values(leavingAs(change, "master")).includes(address),
   );
   if (stale.length === 0) return [];

@@ -5,7 +5,7 @@
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
-import { countedNoun } from "../../engine/pages/layout.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { awaitEndpoints } from "./apply.ts";
 import { planEndpoints } from "./plan.ts";
@@ -16,14 +16,14 @@ export const serviceEndpoints = {
   outputs: ["endpoints"],
   list: "masters",
   plan: planEndpoints,
-  brief: (_steps, _world, change) => ({
+  summarize: (_steps, _world, change) => ({
     what: "endpoints",
-    on: `the kubernetes service names ${countedNoun(stayingMasters(change).length, "master")}`,
+    on: `the kubernetes service names ${pluralize(stayingMasters(change).length, "master")}`,
   }),
   removals: () => [{ from: "the cluster", plan: planEndpoints }],
   actions: { "await-endpoints": { apply: awaitEndpoints, changes: "cluster" } },
   renewsOutputs: "until a return",
-  facts: (world) => {
+  liveOutputs: (world) => {
     if (!isReachable(world.cluster) || world.cluster.unknown.length > 0) return {};
     const { addresses, ports } = world.cluster.endpoints;
     const at = (port: string) =>

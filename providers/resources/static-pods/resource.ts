@@ -7,7 +7,7 @@ import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/pl
 import { apiPod } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
-import { stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { formatStepHosts } from "../../engine/pages/outline.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 
@@ -17,20 +17,20 @@ export const staticPods = {
   outputs: ["manifests"],
   list: "masters",
   plan: planStaticPods,
-  brief: (steps, _world, change) => ({
+  summarize: (steps, _world, change) => ({
     what: "switch off",
-    on: `${stepHostsInBrief(steps, change)}: its API`,
+    on: `${formatStepHosts(steps, change)}: its API`,
   }),
   removals: () => [{ from: "the host", plan: planStaticPods }],
   actions: {
     "disable-manifest": {
       apply: stopStaticPod,
-      unproved: leaseNotHandedOver,
-      patience: 60,
+      whyUnverified: leaseNotHandedOver,
+      settleSeconds: 60,
       changes: ({ manifest }) => (manifest === apiPod.manifest ? "host and cluster" : "host"),
     },
   },
-  facts: (world, change) => ({
+  liveOutputs: (world, change) => ({
     manifests: mapValues(stayingAs(change, "master"), (_address, name) =>
       (ifReachable(world.hosts[name])?.pods ?? []).filter((file) => file.endsWith(".yaml")),
     ),

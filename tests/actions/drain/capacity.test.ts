@@ -2,9 +2,14 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
-import { rehearseRoom, workloadKey } from "../../../providers/actions/drain/capacity.ts";
+import { simulateRescheduling, workloadKey } from "../../../providers/actions/drain/capacity.ts";
 import { checkRoom } from "../../../providers/checks/capacity.ts";
-import { type RoomNode, type RoomPod, quantityOf, roomFacts } from "../../../providers/cluster/api/capacity-facts.ts";
+import {
+  type CapacityNode,
+  type CapacityPod,
+  quantityOf,
+  parseCapacityFacts,
+} from "../../../providers/cluster/api/capacity-facts.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
@@ -21,8 +26,8 @@ const nodesLeaving = (...names: string[]): Change =>
     withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
   );
 
-function whyPending(pods: readonly RoomPod[], staying: readonly RoomNode[]): string[] {
-  const { pending } = rehearseRoom(
+function whyPending(pods: readonly CapacityPod[], staying: readonly CapacityNode[]): string[] {
+  const { pending } = simulateRescheduling(
     { ...noObjects, nodes: [roomNode("node-1"), ...staying], pods },
     nodesLeaving("node-1"),
   );
@@ -49,7 +54,7 @@ describe("the answer about room", () => {
   it("has what a pod wants: the sum of its containers, or its largest init container", () => {
     const row =
       "row&namespace=demo&name=a&ending=&label=x%2Fy+&owner=Job+j&node=n&tolerate=+Exists++&ask=1+1Mi&ask=+1Mi&first=2+1Ki&port=80+&near=0+a+In+b+c&near=1+d+Exists&apart=0+host+app+In+a&is=Ready+True+";
-    const facts = roomFacts(probed({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
+    const facts = parseCapacityFacts(probed({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
     const [pod] = "pods" in facts ? facts.pods : [];
     assert.deepEqual(pod, {
       ...roomPod("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
@@ -69,25 +74,27 @@ describe("the answer about room", () => {
       "&is=Initialized+True+&is=Ready+True+&is=ContainersReady+True+&is=PodScheduled+True+\n";
     const input = probed({ pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0] });
     const script = `import { text } from "node:stream/consumers";
-      import { roomFacts } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
-      console.log(roomFacts(await text(process.stdin)).pods.length);`;
+      import { parseCapacityFacts } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
+      console.log(parseCapacityFacts(await text(process.stdin)).pods.length);`;
     const words = ["--max-old-space-size=128", "--input-type=module", "-e", script];
     assert.equal(spawnSync(process.execPath, words, { input, encoding: "utf8" }).stdout, "25000\n");
   });
 
   it("is none when it failed or was cut off", () => {
-    assert.deepEqual(roomFacts(probed({ pods: ["row&name=a\n", 0] })), { unknown: "pods: the answer was cut off" });
-    assert.deepEqual(roomFacts(probed({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
+    assert.deepEqual(parseCapacityFacts(probed({ pods: ["row&name=a\n", 0] })), {
+      unknown: "pods: the answer was cut off",
+    });
+    assert.deepEqual(parseCapacityFacts(probed({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
       unknown: "objects: Forbidden",
     });
-    assert.deepEqual(roomFacts(""), { unknown: "no answer" });
+    assert.deepEqual(parseCapacityFacts(""), { unknown: "no answer" });
   });
 });
 
 describe("a pod that would stay Pending", () => {
   const taint = { key: "gpu", value: "yes", effect: "NoSchedule" };
   const web = [{ key: "app", operator: "In", values: ["web"] }];
-  const cases: readonly (readonly [Partial<RoomPod>, Partial<RoomNode>, string | undefined])[] = [
+  const cases: readonly (readonly [Partial<CapacityPod>, Partial<CapacityNode>, string | undefined])[] = [
     [{}, {}, undefined],
     [{}, { takesPods: false }, "no host that stays is Ready and schedulable"],
     [{ selector: new Map([["disk", "ssd"]]) }, {}, "no host that stays has disk=ssd"],
@@ -130,7 +137,7 @@ describe("a pod that would stay Pending", () => {
     const asks = { cpu: 0.035, memory: 2 ** 20 };
     const pods = nodes.flatMap(({ name }) => Array.from({ length: 100 }, (_, n) => roomPod(`app${n}`, name, { asks })));
     const before = process.cpuUsage();
-    const { pending } = rehearseRoom(
+    const { pending } = simulateRescheduling(
       { ...noObjects, nodes, pods },
       nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)),
     );
@@ -150,7 +157,7 @@ describe("a pod that would stay Pending", () => {
       ...roomNode(`node-${n}`),
       labels: new Map([["host", `${n}`]]),
     }));
-    const replica = (app: string, node: string): RoomPod => {
+    const replica = (app: string, node: string): CapacityPod => {
       const labels = new CountedLabels(Object.entries({ tier: "web", app }));
       const from = [...labels].map(([key, value]) => ({ key, operator: "In", values: [value] }));
       return roomPod(app, node, {
@@ -164,7 +171,7 @@ describe("a pod that would stay Pending", () => {
       Array.from({ length: 50 }, (_, n) => replica(n === 0 ? "everywhere" : `app-${n}-${at % 4}`, name)),
     );
     const facts = { ...noObjects, nodes, pods };
-    const rehearse = () => rehearseRoom(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
+    const rehearse = () => simulateRescheduling(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
     const room = rehearse();
     assert.deepEqual(
       room.pending.map(({ pod, why }) => `${pod.controller}: ${why}`),
@@ -172,14 +179,14 @@ describe("a pod that would stay Pending", () => {
     );
     assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
     assert.equal(rehearse(), room, "Preflight and the plan share one result");
-    assert.equal(rehearseRoom(facts, nodesLeaving("node-0")).moving.length, 50);
+    assert.equal(simulateRescheduling(facts, nodesLeaving("node-0")).moving.length, 50);
   });
 });
 
 describe("routers and the registry", () => {
   const nodes = ["infra-0", "infra-1", "node-1"].map((name) => roomNode(name));
-  const counts = (pods: readonly RoomPod[], leaving = "infra-1", all = nodes): string[] =>
-    rehearseRoom({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
+  const counts = (pods: readonly CapacityPod[], leaving = "infra-1", all = nodes): string[] =>
+    simulateRescheduling({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
       ({ workload, from, to }) => `${workloadKey(workload)} ${from} ${to}`,
     );
   const routers = [routerPod("infra-0"), routerPod("infra-1")];
@@ -196,7 +203,7 @@ describe("routers and the registry", () => {
 
   it("are the only ones that are scaled", () => {
     const registry = { labels: new Map([["docker-registry", "default"]]), config: "docker-registry" };
-    const of = (more: Partial<RoomPod>): string[] => counts(routers.map((pod) => ({ ...pod, ...more })));
+    const of = (more: Partial<CapacityPod>): string[] => counts(routers.map((pod) => ({ ...pod, ...more })));
     assert.deepEqual(of(registry), ["default/deploymentconfig/docker-registry 2 1"]);
     assert.deepEqual(of({ namespace: "shop" }), []);
     assert.deepEqual(of({ namespace: "shard", images: ["openshift3/ose-haproxy-router:v3.11"] }), [

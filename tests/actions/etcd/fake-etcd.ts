@@ -6,7 +6,7 @@ import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { masterFacts } from "../../../providers/cluster/master/facts.ts";
 import { applyStep } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
@@ -228,7 +228,7 @@ export class PlayedEtcd {
     return {
       session: session as unknown as StepContext["session"],
       change: this.change,
-      learnt: nothingLearnt,
+      learnt: noSharedFacts,
       say: (text) => this.said.push(text),
     };
   }

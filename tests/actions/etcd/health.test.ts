@@ -6,7 +6,7 @@ import type { MemberSurvey, SurveyedMember } from "../../../providers/cluster/et
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { EndpointHash } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
-import { inTexts, judgeInTexts as judge, provedRefusals } from "../../support/preflight.ts";
+import { inTexts, preflightTexts as judge, provedRefusals } from "../../support/preflight.ts";
 import {
   changeWithout,
   master,

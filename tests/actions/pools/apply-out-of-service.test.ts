@@ -6,7 +6,7 @@ import { it } from "node:test";
 import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { identityOf } from "../../../providers/engine/model/identity.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { deferred } from "../../../providers/remote/ssh/deferred.ts";
 import { balancerParts, haproxyText, master, probed, removalPlanOf } from "../../support/world.ts";
@@ -25,7 +25,7 @@ class PlayedHaproxies {
 
   takeOut(meanwhile?: () => Promise<void>): Promise<void> {
     const session = { run: "run", permit: () => Promise.resolve(), host: (name: string) => this.#host(name) };
-    const context = { session, change, learnt: nothingLearnt, say: () => undefined } as unknown as StepContext;
+    const context = { session, change, learnt: noSharedFacts, say: () => undefined } as unknown as StepContext;
     return takeOutOfPools(context, [lb0, lb1], identityOf(master(0), change), meanwhile);
   }
   #host(name: string): object {

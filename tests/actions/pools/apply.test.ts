@@ -10,7 +10,7 @@ import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-se
 import { editPools } from "../../../providers/actions/pools/apply.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { identityOf } from "../../../providers/engine/model/identity.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { RemoteError, unknownOutcomes } from "../../../providers/remote/host/errors.ts";
@@ -61,7 +61,7 @@ class WritingBalancer {
     return {
       session: session as unknown as StepContext["session"],
       change,
-      learnt: nothingLearnt,
+      learnt: noSharedFacts,
       say: () => undefined,
     };
   }

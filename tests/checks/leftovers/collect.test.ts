@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { lookForLeftovers } from "../../../providers/checks/leftovers/collect.ts";
+import { collectLeftovers } from "../../../providers/checks/leftovers/collect.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
@@ -54,7 +54,7 @@ class AnsweringHosts extends Learning {
     return work();
   }
   async look(change: Change): Promise<{ world: World; change: Change }> {
-    return { world: { ...this.world, ...(await lookForLeftovers(this.session, this.world, change)) }, change };
+    return { world: { ...this.world, ...(await collectLeftovers(this.session, this.world, change)) }, change };
   }
   host(name: string) {
     return {
@@ -74,7 +74,7 @@ describe("who is asked", () => {
     const hosts = new AnsweringHosts(world);
     hosts.said[`leftovers ${node0}`] = probed({ leftovers: "named 0 7, /etc/hosts\nend\n" });
     hosts.said[`cluster ${m0}`] = probed({ cluster: "named 0 Lease|kube-system|a|holderIdentity\nend\n" });
-    const { leftovers: found } = await lookForLeftovers(hosts.session, world, change);
+    const { leftovers: found } = await collectLeftovers(hosts.session, world, change);
     assert.deepEqual(
       hosts.asked.toSorted(),
       [`cluster ${m0}`, ...[lb0, lb1, m0, m1, m2, node0].map((name) => `leftovers ${name}`)].toSorted(),
@@ -92,9 +92,9 @@ describe("who is asked", () => {
   it("nobody leaves, or whoever left is visited no more: nobody is asked", async () => {
     const { world, change } = removalPlanOf(4, []);
     const hosts = new AnsweringHosts(world);
-    assert.deepEqual(await lookForLeftovers(hosts.session, world, change), {});
+    assert.deepEqual(await collectLeftovers(hosts.session, world, change), {});
     assert.deepEqual(
-      await lookForLeftovers(hosts.session, world, withLeaving(change, asMasters({ "old.example.com": "10.0.0.9" }))),
+      await collectLeftovers(hosts.session, world, withLeaving(change, asMasters({ "old.example.com": "10.0.0.9" }))),
       {},
     );
     assert.deepEqual(hosts.asked, []);
@@ -106,7 +106,7 @@ describe("who is asked", () => {
     hosts.said[`leftovers ${lb0}`] = new Error("lb-0: gone");
     hosts.said[`cluster ${m1}`] = probed({ cluster: "unknown leases: EOF\nend\n" });
     hosts.said[`cluster ${m2}`] = new Error("m2: gone");
-    const { leftovers: found } = await lookForLeftovers(hosts.session, world, change);
+    const { leftovers: found } = await collectLeftovers(hosts.session, world, change);
     assert.match(JSON.stringify(found?.hosts[node0]), /unreachable.*Timed out/);
     assert.deepEqual(found?.hosts[lb0], { unreachable: "lb-0: gone" });
     assert.deepEqual(found.cluster, { unreachable: "m2: gone" });

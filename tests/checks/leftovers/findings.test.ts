@@ -18,7 +18,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   master,
   mastersOf,

@@ -31,7 +31,7 @@ const decided = (known: object): Decision => ({
   stored: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
 });
 const judged = (world: World, known: object) =>
-  inTexts(preflight.judge(world, change, mastersOf(3), decided(known))).refusals;
+  inTexts(preflight.checkChange(world, change, mastersOf(3), decided(known))).refusals;
 
 const noEtcdThere = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
 const worlds: [string, World][] = [

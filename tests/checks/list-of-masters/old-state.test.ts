@@ -5,7 +5,7 @@ import { planStaticPods } from "../../../providers/actions/static-pods/plan.ts";
 import { clusterPlans } from "../../../providers/engine/model/planner.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { planControllers } from "../../../providers/resources/controllers/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   changeWithout,
   healthyWorld,

@@ -8,7 +8,7 @@ import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
-import { inTexts, judgeInTexts as judge } from "../../support/preflight.ts";
+import { inTexts, preflightTexts as judge } from "../../support/preflight.ts";
 import {
   changeWithout,
   master,
@@ -75,10 +75,13 @@ describe("what is remembered", () => {
     assert.deepEqual(refusals(state, change), []);
   });
   it("the resource keeps it in the ledger, and judges by it", () => {
-    const ledger = preflight.bind(world, same, noDecision);
+    const ledger = preflight.recordObserved(world, same, noDecision);
     assert.deepEqual(fieldOf(ledger, "identity"), known);
-    assert.equal(preflight.judge(reinstalled(1), same, mastersOf(4), { ...noDecision, ledger }).refusals.length, 1);
-    assert.deepEqual(preflight.judge(reinstalled(1), same, mastersOf(4), noDecision).refusals, []);
+    assert.equal(
+      preflight.checkChange(reinstalled(1), same, mastersOf(4), { ...noDecision, ledger }).refusals.length,
+      1,
+    );
+    assert.deepEqual(preflight.checkChange(reinstalled(1), same, mastersOf(4), noDecision).refusals, []);
   });
 });
 

@@ -5,7 +5,7 @@ import { checkClocks, mostClockDifference } from "../../../providers/checks/reac
 import { type ClockDifference, clockDifference } from "../../../providers/cluster/host/facts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
-import { inTexts, judgeInTexts as judge } from "../../support/preflight.ts";
+import { inTexts, preflightTexts as judge } from "../../support/preflight.ts";
 import { changeWithout, master, mastersOf, removalPlanOf, withMaster } from "../../support/world.ts";
 
 describe("aheadOf", () => {

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import {
-  type Budget,
-  type BudgetFacts,
+  type Pdb,
+  type PdbFacts,
   budgetFacts,
   budgetProbe,
   selectsPod,
@@ -32,10 +32,10 @@ const podsText = [
 ].join("\n");
 const answer = (budgets = budgetsText, pods = podsText, exit = 0): string =>
   probed({ budgets: [budgets, exit], [`pods:${node}`]: [pods, exit] });
-const facts = (found: ReturnType<typeof budgetFacts>): BudgetFacts =>
+const facts = (found: ReturnType<typeof budgetFacts>): PdbFacts =>
   "unknown" in found ? assert.fail(found.unknown) : found;
-const read = (budgets?: string, pods?: string): BudgetFacts => facts(budgetFacts(answer(budgets, pods), [node]));
-const line = (fields: string): Budget => read(`${fields}\nend\n`).budgets[0] ?? assert.fail("no budget");
+const read = (budgets?: string, pods?: string): PdbFacts => facts(budgetFacts(answer(budgets, pods), [node]));
+const line = (fields: string): Pdb => read(`${fields}\nend\n`).budgets[0] ?? assert.fail("no budget");
 
 describe("what is read", () => {
   it("of a budget: its numbers, what it wants, and its selector", () => {
@@ -164,7 +164,7 @@ describe("what a budget selects", () => {
     ["app", "web"],
     ["tier", "front"],
   ]);
-  const of = (selector: string, requirements = ""): Budget =>
+  const of = (selector: string, requirements = ""): Pdb =>
     line(`budget|demo|web|policy/v1beta1|1|1|1|1|1|<no value>|selector|${selector}|${requirements}`);
   const cases: [selector: string, requirements: string, expected: boolean][] = [
     ["app=web,", "", true],

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { kubernetes } from "../../../lab/kubernetes.ts";
 import {
-  type BudgetFacts,
+  type PdbFacts,
   budgetFacts,
   budgetProbe,
   selectsPod,
@@ -159,7 +159,7 @@ describe("the lab's kubectl", () => {
   });
   afterEach(() => new Promise((resolve) => api.close(resolve)));
 
-  const read = (stdout: string): BudgetFacts => {
+  const read = (stdout: string): PdbFacts => {
     const found = budgetFacts(stdout, [node]);
     return "unknown" in found ? assert.fail(found.unknown) : found;
   };

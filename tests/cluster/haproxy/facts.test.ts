@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   type Given,
   balancerParts,

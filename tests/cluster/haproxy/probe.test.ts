@@ -7,7 +7,7 @@ import { utimesSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
 import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { type BalancerProbe, balancerProbe, portOfApi } from "../../../providers/cluster/haproxy/probe.ts";
-import { answerParts } from "../../../providers/cluster/host/framed-output.ts";
+import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { balancerProbeOptions } from "../../../providers/engine/model/pools.ts";
@@ -59,7 +59,7 @@ async function probeBalancer(over: Partial<BalancerProbe> = {}, shell = "dash"):
   const options = { ...asked, config: host.at("haproxy.cfg"), ...over };
   const { code, stdout, stderr } = await host.run(balancerProbe(options), shell);
   assert.deepEqual([code, stderr.replace(/.*\/proc\/0\/cmdline.*\n/, "")], [0, ""]);
-  const parts = answerParts(stdout);
+  const parts = parseFramedOutput(stdout);
   const part = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString();
   const facts = balancerFacts(stdout, options.config);
   const paths = [...parts.keys()]

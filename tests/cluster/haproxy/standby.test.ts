@@ -5,7 +5,7 @@ import { askAtApiPort } from "../../../providers/engine/model/api-ports.ts";
 import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { sharedAddressShell, standbyShell } from "../../../providers/cluster/haproxy/standby.ts";
 import { PlayedHost, shells } from "../../support/fake-host.ts";
-import { judgeInTexts } from "../../support/preflight.ts";
+import { preflightTexts } from "../../support/preflight.ts";
 import {
   type Given,
   balancerParts,
@@ -30,7 +30,7 @@ async function judged(bind: string, places: Record<string, Record<string, Given>
   const facts = await askAtApiPort(entry, change, (api) =>
     Promise.resolve(balancerFacts(probed({ ...parts, ...(places[api ?? ""] ?? silent) }), entry.config, api)),
   );
-  const { refusals, passing, notes } = judgeInTexts(withBalancer(world, name, facts), change, mastersOf(4));
+  const { refusals, passing, notes } = preflightTexts(withBalancer(world, name, facts), change, mastersOf(4));
   return {
     api: facts.api,
     refused: [...refusals, ...passing].join(),

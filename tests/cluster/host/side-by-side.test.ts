@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import {
-  answerPartsInOrder,
+  parseFramesInOrder,
   partUtf8,
-  scriptInParts,
+  withFramedOutput,
   sideBySide,
 } from "../../../providers/cluster/host/framed-output.ts";
 import { PlayedHost, shells } from "../../support/fake-host.ts";
@@ -17,9 +17,9 @@ for (const shell of shells)
     // the first list waits for the second, whose output is larger than a pipe's buffer
     const first = `checked waits timeout 20 cat ${pipe}\npart input cat`;
     const second = `checked signals sh -c 'echo go >${pipe}; exit 3'\npart large head -c 200000 /dev/zero`;
-    const { stdout } = await host.run(scriptInParts(`mkfifo ${pipe}\n${sideBySide(first, second)}`), shell);
+    const { stdout } = await host.run(withFramedOutput(`mkfifo ${pipe}\n${sideBySide(first, second)}`), shell);
     assert.deepEqual(
-      answerPartsInOrder(stdout).map(([name, part]) => [name, part.state, partUtf8(part).length]),
+      parseFramesInOrder(stdout).map(([name, part]) => [name, part.state, partUtf8(part).length]),
       [
         ["waits", 0, 3],
         ["input", 0, 0],

@@ -11,10 +11,10 @@ import fc from "fast-check";
 import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import {
-  answerParts,
-  answerPartsInOrder,
-  largestFile,
-  scriptInParts,
+  parseFramedOutput,
+  parseFramesInOrder,
+  maxFileBytes,
+  withFramedOutput,
 } from "../../../providers/cluster/host/framed-output.ts";
 import { masterFacts, nodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
@@ -57,14 +57,14 @@ function cut(text: string): unknown {
   const whole = printedProbe(probed({ a: [text, 0] }));
   const without = whole.replace(/::0\n(?=\n\S+ end$)/, "");
   assert.notEqual(without, whole);
-  return answerParts(Buffer.from(without).toString("base64")).get("a")?.state;
+  return parseFramedOutput(Buffer.from(without).toString("base64")).get("a")?.state;
 }
 /** The first line of an answer. */
 const markOf = (stdout: string): string => printedProbe(stdout).slice(0, 36);
 
 describe("partsOf: a mark in front of each part", () => {
   it("exit codes of checked parts stand behind the last `::`", () => {
-    const parts = answerParts(probed({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
+    const parts = parseFramedOutput(probed({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
     const decoded = [...parts].map(([name, { state, bytes }]) => [name, state, Buffer.from(bytes).toString()]);
     assert.deepEqual(decoded, [
       ["a", 3, "x::0\n::9\ny\n"],
@@ -74,13 +74,13 @@ describe("partsOf: a mark in front of each part", () => {
   });
 
   it("why there is no file", () => {
-    const parts = answerParts(
+    const parts = parseFramedOutput(
       probed({
         a: { state: "absent" },
         b: { state: "large" },
         c: { state: "unreadable" },
-        d: Buffer.alloc(largestFile + 1, 120),
-        e: Buffer.alloc(largestFile, 120),
+        d: Buffer.alloc(maxFileBytes + 1, 120),
+        e: Buffer.alloc(maxFileBytes, 120),
       }),
     );
     assert.deepEqual(
@@ -90,7 +90,7 @@ describe("partsOf: a mark in front of each part", () => {
         ["large", 0],
         ["unreadable", 0],
         ["large", 0],
-        [0, largestFile],
+        [0, maxFileBytes],
       ],
     );
   });
@@ -99,7 +99,7 @@ describe("partsOf: a mark in front of each part", () => {
     const encoded = Buffer.from("x".repeat(200)).toString("base64");
     const noise = `\nLast login: today\n\x1b[31mmotd\x1b[0m\n===\n0\n${encoded}\nno newline`;
     assert.deepEqual(masterFacts(noise + probed(masterParts(1, 4)) + noise), seen());
-    assert.deepEqual([...answerParts(noise)], []);
+    assert.deepEqual([...parseFramedOutput(noise)], []);
   });
 
   for (const shell of ["dash", "bash"])
@@ -108,8 +108,8 @@ describe("partsOf: a mark in front of each part", () => {
       try {
         const bytes = Buffer.from([0, 10, 255, 254, 10, 0]);
         await writeFile(join(folder, "-f"), bytes);
-        await writeFile(join(folder, "large"), Buffer.alloc(largestFile + 1));
-        const script = scriptInParts(`fails() { cd /; x=2; echo out; echo err >&2; return 7; }
+        await writeFile(join(folder, "large"), Buffer.alloc(maxFileBytes + 1));
+        const script = withFramedOutput(`fails() { cd /; x=2; echo out; echo err >&2; return 7; }
 leaves() { echo 'the last words'; exit 9; }
 x=1
 file bytes -f
@@ -128,7 +128,7 @@ value twice b`);
           cwd: folder,
           maxBuffer: 64 * 2 ** 20,
         });
-        const found = answerPartsInOrder(stdout).map(([name, { state, bytes }]) => [
+        const found = parseFramesInOrder(stdout).map(([name, { state, bytes }]) => [
           name,
           state,
           Buffer.from(bytes).toString("latin1"),
@@ -171,16 +171,16 @@ value twice b`);
   it("an answer that was cut off anywhere is none", () => {
     const whole = probed({ a: "first", b: ["second", 0], c: { state: "absent" } }).trim();
     const bytes = Buffer.from(whole, "base64");
-    assert.equal(answerPartsInOrder(whole).length, 3);
+    assert.equal(parseFramesInOrder(whole).length, 3);
     for (let at = 0; at < bytes.length; at += 1)
-      assert.deepEqual(answerPartsInOrder(bytes.subarray(0, at).toString("base64")), [], `after ${at} bytes`);
-    for (let at = 0; at < whole.length - 4; at += 1) assert.deepEqual(answerPartsInOrder(whole.slice(0, at)), []);
+      assert.deepEqual(parseFramesInOrder(bytes.subarray(0, at).toString("base64")), [], `after ${at} bytes`);
+    for (let at = 0; at < whole.length - 4; at += 1) assert.deepEqual(parseFramesInOrder(whole.slice(0, at)), []);
   });
 
   it("what a host prints can neither end a part nor begin another", () =>
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.integer({ min: 0, max: 255 }), (output, exit) => {
-        const parts = answerParts(probed({ first: [output, exit], second: output }));
+        const parts = parseFramedOutput(probed({ first: [output, exit], second: output }));
         assert.deepEqual([...parts.keys()], ["first", "second"]);
         assert.equal(parts.get("first")?.state, exit);
         assert.equal(Buffer.from(parts.get("first")?.bytes ?? []).toString(), Buffer.from(output).toString());

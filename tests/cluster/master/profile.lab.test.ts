@@ -8,7 +8,7 @@ import { probeProfile } from "../../../providers/backup/collect-compared-files.t
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
-import { answerPartsInOrder, partUtf8 } from "../../../providers/cluster/host/framed-output.ts";
+import { parseFramesInOrder, partUtf8 } from "../../../providers/cluster/host/framed-output.ts";
 import {
   type ProfileFacts,
   type ProfileQuery,
@@ -67,7 +67,7 @@ for (const shell of shells)
         ["CN=one", "CN=two"],
       );
       const { stdout } = await played.run(profileProbe({ ...nothing, certificates: [path], secrets: [path] }), shell);
-      const answer = answerPartsInOrder(stdout)
+      const answer = parseFramesInOrder(stdout)
         .map(([, part]) => partUtf8(part))
         .join("");
       for (const { key } of [first, second]) assert.ok(!answer.includes(key.split("\n")[1] ?? ""));

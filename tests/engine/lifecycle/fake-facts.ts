@@ -1,7 +1,7 @@
 /** The real looks, at hosts that a function plays. */
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access.ts";
-import { CachedLooks } from "../../../providers/engine/lifecycle/fact-cache.ts";
+import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
+import { FactCache } from "../../../providers/engine/lifecycle/fact-cache.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
@@ -10,8 +10,8 @@ import { retirementChain } from "../../../providers/resources/chain.ts";
 export function playedLooks(
   settings: Settings,
   answer: (question: { name: string; address: string; what: string; script: string }) => string | Promise<string>,
-): { access: LookAccess; looks: CachedLooks } {
-  const access: LookAccess = {
+): { access: FactSource; looks: FactCache } {
+  const access: FactSource = {
     settings,
     driver: sshDriver,
     archive: "/nonexistent",
@@ -30,6 +30,6 @@ export function playedLooks(
         }),
       }) as unknown as RemoteHost,
   };
-  const looks = new CachedLooks(access, retirementChain.collectors);
+  const looks = new FactCache(access, retirementChain.collectors);
   return { access, looks };
 }

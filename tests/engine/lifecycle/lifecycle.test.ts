@@ -13,7 +13,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { addressOfInput } from "../../../providers/formats/addresses.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
-import { Refusal, Unanswered } from "../../../providers/formats/text/refusal.ts";
+import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { loadBalancerPool } from "../../../providers/resources/load-balancer-pool/resource.ts";
@@ -128,7 +128,7 @@ const untimed = (message: string): string => message.replace(/\d+\.\d s after it
 const kindOf = (hosts: PlayedHosts, more: Partial<ResourceKind> = {}): ResourceKind => ({
   type: "FlannelNetwork",
   list: "masters",
-  also: ["stamp"],
+  updateOn: ["stamp"],
   plan: () => hosts.left.map(restart),
   ...more,
 });
@@ -209,7 +209,7 @@ describe("check", () => {
       given.push({ ...inputs });
       return [];
     };
-    const carry: StoresFacts<Inputs>["carry"] = (world, change, news, olds) => ({
+    const carry: StoresFacts<Inputs>["storedFacts"] = (world, change, news, olds) => ({
       lines: {
         masters: Object.keys(world.hosts).length,
         leaving: addressesOf(leavingHosts(change)),
@@ -218,7 +218,7 @@ describe("check", () => {
       },
     });
     const olds = { masters: four, lines: "before" };
-    const { inputs } = await checkInputs(playedProvider(new PlayedHosts(), { plan, carry }), olds, {
+    const { inputs } = await checkInputs(playedProvider(new PlayedHosts(), { plan, storedFacts: carry }), olds, {
       masters: three,
       stamp: "s",
     });
@@ -229,9 +229,9 @@ describe("check", () => {
   });
   it("what is refused carries nothing: it was not judged whether what is there may be remembered", async () => {
     const judge = () => ({ refusals: refusalsSaying("no"), passing: [], notes: [] });
-    const carry: ResourceKind["carry"] = () => assert.fail("not asked");
+    const carry: ResourceKind["storedFacts"] = () => assert.fail("not asked");
     const { inputs } = await checkInputs(
-      playedProvider(new PlayedHosts(), { judge, carry }),
+      playedProvider(new PlayedHosts(), { checkChange: judge, storedFacts: carry }),
       { masters: four },
       { masters: four },
     );
@@ -300,7 +300,11 @@ describe("check", () => {
   it("what Preflight refuses is one failure with all sentences, control characters escaped", async () => {
     const judge = () => ({ refusals: refusalsSaying("one\x07", "two"), passing: [], notes: ["a note"] });
     const hosts = new PlayedHosts(m0);
-    const { failures } = await checkInputs(playedProvider(hosts, { judge }), { masters: four }, { masters: three });
+    const { failures } = await checkInputs(
+      playedProvider(hosts, { checkChange: judge }),
+      { masters: four },
+      { masters: three },
+    );
     assert.deepEqual(
       failures?.map(({ reason }) => reason),
       [`refused, nothing was touched: 2 reasons, to be mended in this order\n  1. one\\x07\n  2. two${manualEnd()}`],
@@ -309,11 +313,11 @@ describe("check", () => {
   });
   it("judges with the masters of the last `up`, undefined at adoption", async () => {
     const before: unknown[] = [];
-    const judge: ResourceKind["judge"] = (_world, _change, hosts) => {
+    const judge: ResourceKind["checkChange"] = (_world, _change, hosts) => {
       before.push(hosts);
       return { refusals: [], passing: [], notes: [] };
     };
-    const provider = playedProvider(new PlayedHosts(), { judge });
+    const provider = playedProvider(new PlayedHosts(), { checkChange: judge });
     await checkInputs(provider, {}, { masters: three });
     await checkInputs(provider, { masters: four }, { masters: three });
     assert.deepEqual(before, [undefined, four]);
@@ -322,7 +326,11 @@ describe("check", () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     let looks = 0;
     const judge = () => ({ refusals: [], passing: looks++ === 0 ? refusalsSaying("the API restarts") : [], notes: [] });
-    const checked = checkInputs(playedProvider(new PlayedHosts(), { judge }), { masters: four }, { masters: three });
+    const checked = checkInputs(
+      playedProvider(new PlayedHosts(), { checkChange: judge }),
+      { masters: four },
+      { masters: three },
+    );
     await withPlayedClock(() => checked);
     const { failures } = await checked;
     assert.deepEqual([failures, looks], [undefined, 2]);
@@ -335,7 +343,7 @@ describe("check", () => {
       notes: [],
     });
     const { failures } = await checkInputs(
-      playedProvider(new PlayedHosts(), { judge }),
+      playedProvider(new PlayedHosts(), { checkChange: judge }),
       { masters: four },
       { masters: three },
     );
@@ -368,8 +376,8 @@ describe("check", () => {
         notes: ["a note"],
       });
       const found: Awaited<ReturnType<typeof checkInputs>>[] = [];
-      void checkInputs(playedProvider(hosts, { judge }), { masters: four }, { masters: three }).then((checked) =>
-        found.push(checked),
+      void checkInputs(playedProvider(hosts, { checkChange: judge }), { masters: four }, { masters: three }).then(
+        (checked) => found.push(checked),
       );
       let waited = 0;
       for (; found.length === 0 && waited < 100; waited += 1) {
@@ -391,7 +399,7 @@ describe("check", () => {
   });
   it("a plan whose facts are missing is a failure", async () => {
     const plan = (): never => {
-      throw new Unanswered("lb-0 could not be asked: refused");
+      throw new FactsUnavailable("lb-0 could not be asked: refused");
     };
     const { failures } = await checkInputs(
       playedProvider(new PlayedHosts(), { plan }),
@@ -530,7 +538,9 @@ describe("update", () => {
   it("does the steps in order, each with leave, proves them, and leaves nothing pending", async () => {
     const hosts = new PlayedHosts(m1, m0);
     hosts.connections.sentTo.set(m1, 5); // by what came before in this run
-    const outs = await update(playedProvider(hosts, { facts: () => ({ fact: "new" }) }), olds, { masters: three });
+    const outs = await update(playedProvider(hosts, { liveOutputs: () => ({ fact: "new" }) }), olds, {
+      masters: three,
+    });
     assert.deepEqual(
       hosts.commands.filter((command) => command.includes("restart")),
       [m1, m0].map((host) => `${host} systemctl restart flanneld.service`),
@@ -750,7 +760,7 @@ describe("update", () => {
   it("Preflight refuses at `up` as well, before anything is touched", async () => {
     const hosts = new PlayedHosts(m0);
     const judge = () => ({ refusals: refusalsSaying("one", "two"), passing: [], notes: [] });
-    const error = await failure(update(playedProvider(hosts, { judge }), olds, { masters: three }));
+    const error = await failure(update(playedProvider(hosts, { checkChange: judge }), olds, { masters: three }));
     assert.match(error.message, /one; two/);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(error.properties?.["masters"], four);
@@ -761,7 +771,7 @@ describe("update", () => {
     const hosts = new PlayedHosts(m0);
     const passing = [refusalsSaying("the API restarts"), []];
     const judge = () => ({ refusals: [], passing: passing.shift() ?? [], notes: [] });
-    const updated = update(playedProvider(hosts, { judge }), olds, { masters: three });
+    const updated = update(playedProvider(hosts, { checkChange: judge }), olds, { masters: three });
     await withPlayedClock(() => updated);
     const outs = await updated;
     assert.deepEqual([outs["pending"], hosts.forgot, hosts.left], [[], 1, []]);
@@ -771,7 +781,7 @@ describe("update", () => {
   it("hosts that cannot be asked after the work: not proved, and pending", async () => {
     const hosts = new PlayedHosts(m0);
     const plan = () => {
-      if (hosts.left.length === 0) throw new Unanswered("the cluster could not be asked: refused");
+      if (hosts.left.length === 0) throw new FactsUnavailable("the cluster could not be asked: refused");
       return hosts.left.map(restart);
     };
     const { message, properties } = await failure(update(playedProvider(hosts, { plan }), olds, { masters: three }));
@@ -788,7 +798,7 @@ describe("update", () => {
         throw error;
       };
       assert.equal(
-        (await update(playedProvider(new PlayedHosts(m0), { facts }), olds, { masters: three }))["etcd"],
+        (await update(playedProvider(new PlayedHosts(m0), { liveOutputs: facts }), olds, { masters: three }))["etcd"],
         "known",
       );
       assert.equal(
@@ -838,7 +848,7 @@ describe("create", () => {
   const create = async (provider: Provider, inputs: Inputs) => provider.create(inputs);
   it("adopts: observes, does what is left, and gives its id", async () => {
     const hosts = new PlayedHosts();
-    const created = await create(playedProvider(hosts, { facts: () => ({ fact: 1 }) }), { masters: four });
+    const created = await create(playedProvider(hosts, { liveOutputs: () => ({ fact: 1 }) }), { masters: four });
     assert.equal(created.id, "flannelnetwork");
     assert.deepEqual(created.outs as Inputs, { masters: four, fact: 1, pending: [], record: {}, unreachable: [] });
     assert.deepEqual(hosts.commands, []);
@@ -870,7 +880,7 @@ describe("create", () => {
     const judge = () => ({ refusals: [], passing: [], notes: [] });
     const leaves = { [m3]: "192.168.55.21" };
     const first = (hosts: PlayedHosts, decision: Decision) =>
-      playedProvider(hosts, { judge, decide: () => Promise.resolve(decision) });
+      playedProvider(hosts, { checkChange: judge, decide: () => Promise.resolve(decision) });
 
     it("without a state too, and says so to all that come after it", async () => {
       const hosts = new PlayedHosts();
@@ -939,7 +949,7 @@ describe("read", () => {
   });
   it("facts are taken anew; of hosts that do not answer the last known stay", async () => {
     const hosts = new PlayedHosts();
-    const provider = playedProvider(hosts, { facts: () => ({ etcd: "new" }) });
+    const provider = playedProvider(hosts, { liveOutputs: () => ({ etcd: "new" }) });
     assert.equal((await read(provider, props))["etcd"], "new");
     hosts.world = unreachable(hosts.world, m1);
     const found = await read(provider, props);

@@ -21,7 +21,7 @@ import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   balancerParts,
   clusterParts,

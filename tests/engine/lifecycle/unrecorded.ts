@@ -1,6 +1,6 @@
 /** For sessions that are no sessions: nothing is written down, and no journal waits. */
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { RunRecord } from "../../../providers/remote/record/run-record.ts";
 
 export type Unrecorded = Pick<RunRecord, "step" | "ended" | "leftBehind" | "readBack" | "require">;
@@ -30,8 +30,8 @@ export function toldRecord(messages: string[]): Unrecorded {
 /** They learn as a session does. */
 export class Learning {
   readonly driver = sshDriver;
-  learnt: LearntFacts = nothingLearnt;
-  learn(more: Partial<LearntFacts>): void {
+  learnt: SharedFacts = noSharedFacts;
+  learn(more: Partial<SharedFacts>): void {
     this.learnt = { ...this.learnt, ...more };
   }
 }

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
-import { withSeenNames } from "../../../providers/engine/model/host-names.ts";
+import { withObservedNames } from "../../../providers/engine/model/host-names.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
@@ -22,7 +22,7 @@ import {
   threeApart,
   worldWithEtcdOn,
 } from "../../support/etcd-hosts-world.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import { master, masterAddress, mastersOf, memberIdOf, settingsWith, worldAfter } from "../../support/world.ts";
 
 const count = 4;
@@ -40,7 +40,7 @@ function seen(places: EtcdHosts, leaving: readonly number[], acknowledge: readon
     withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings, pick(true))),
     asMasters(pick(false)),
   );
-  return { world, change: withSeenNames(world, change) };
+  return { world, change: withObservedNames(world, change) };
 }
 
 const refusalsTold = (world: World, change: Change, before?: Record<string, string>): string[] => {

@@ -10,13 +10,13 @@ import { inventoryFiles } from "../../../providers/cluster/inventory/facts.ts";
 import { type MasterFacts, masterFacts } from "../../../providers/cluster/master/facts.ts";
 import { withHostNames, withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { type HostNames, hostNamesOf, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
-import { withDeclaredNames, withSeenNames } from "../../../providers/engine/model/host-names.ts";
+import { withDeclaredNames, withObservedNames } from "../../../providers/engine/model/host-names.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
 import { type ClusterHost, asMasters } from "../../../providers/formats/roles.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   balancerAddresses,
   balancerParts,
@@ -88,7 +88,7 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<st
     cluster: { ...raw, pods },
     inventory: inventoryOfFile("/srv/stack/hosts", `${groups.join("\n")}\n[lb]${lb.split("\n[nodes]")[0] ?? ""}\n`),
   };
-  const known = withSeenNames(state, change);
+  const known = withObservedNames(state, change);
   return { world: { ...state, cluster: withDeclaredNames(state.cluster, known) }, change: known, before: hosts(all) };
 }
 
@@ -175,7 +175,7 @@ it("two Nodes that a host may be: refused, with both; that which it was before i
     const raw = world.cluster.nodes.map(({ called: nodeName, ...node }) => ({ ...node, name: nodeName ?? node.name }));
     const old = { name: stale, unschedulable: false, ready: false, address: masterAddress(3) };
     const cluster = { ...world.cluster, nodes: [...raw, old] };
-    const known = withSeenNames({ ...world, cluster }, withHostNames(change, called ?? {}));
+    const known = withObservedNames({ ...world, cluster }, withHostNames(change, called ?? {}));
     return judge({ ...world, cluster: withDeclaredNames(cluster, known) }, known, called && before).refusals;
   };
   assert.deepEqual(with2(), [
@@ -199,7 +199,7 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
       return [name, { ...balancerFacts(probed(parts), "/etc/haproxy/haproxy.cfg"), api: `${name}:443` }];
     });
     const state = { ...world, hosts: Object.fromEntries(masters), balancers: Object.fromEntries(balancers) };
-    return { world: state, change: withSeenNames(state, change) };
+    return { world: state, change: withObservedNames(state, change) };
   };
   it("is adopted", () => {
     const { world, change } = hosts([]);
@@ -254,7 +254,7 @@ it("the roles of each host are asked for a few times, however many Nodes there a
     const { cluster } = withCluster(world, {
       nodes: names.map((name) => ({ name, ready: true, unschedulable: false })),
     });
-    withSeenNames({ hosts: world.hosts, cluster }, withStaying(change, stays));
+    withObservedNames({ hosts: world.hosts, cluster }, withStaying(change, stays));
     return times / nodes;
   };
   assert.equal(asked(200), asked(20));

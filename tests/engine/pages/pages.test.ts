@@ -6,7 +6,7 @@ import { type PlannedPart, neverAgain, outlineOf } from "../../../providers/engi
 import { planPage } from "../../../providers/engine/pages/plan-page.ts";
 import { refusalPage } from "../../../providers/engine/pages/refusal-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
-import { judgeChange } from "../../../providers/resources/preflight/run-checks.ts";
+import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
 import { manualEnd, provedRefusals, refusalsSaying } from "../../support/preflight.ts";
 import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreachable } from "../../support/world.ts";
 import { planOf } from "./plan.ts";
@@ -145,7 +145,7 @@ describe("a refusal", () => {
   });
   it("has the line that accepts its risks, beside those that are accepted", () => {
     const { world, change } = removalPlanOf(3, [2], ["even-members", "local-data:m-9"]);
-    const { refusals } = judgeChange(world, change, mastersOf(3));
+    const { refusals } = runPreflightChecks(world, change, mastersOf(3));
     assert.equal(refusals.length, 1);
     assert.match(
       refusalPage(provedRefusals(refusals), change.settings.acknowledge),
@@ -154,7 +154,7 @@ describe("a refusal", () => {
   });
   it("for too few masters offers the way back before the risk", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    const page = refusalPage(provedRefusals(judgeChange(world, change, mastersOf(3)).refusals));
+    const page = refusalPage(provedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
     assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
   });
   it("ends with each place of the manual that explains a reason, once", () => {
@@ -165,7 +165,7 @@ describe("a refusal", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const before = mastersOf(4);
     const page = (name: string) =>
-      refusalPage(provedRefusals(judgeChange(unreachable(world, name), change, before).refusals));
+      refusalPage(provedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals));
     assert.match(
       page("master-3.example.com"),
       /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]\n\nMore /s,

@@ -4,7 +4,7 @@ import { leavingHostNames } from "../../../providers/engine/model/change-hosts.t
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { Plan } from "../../../providers/engine/pages/outline.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 
 /** As the checks of all resources find it. */
 export function planOf(world: World, change: Change, before: Plan["before"], more: Partial<Plan> = {}): Plan {
@@ -16,7 +16,7 @@ export function planOf(world: World, change: Change, before: Plan["before"], mor
       kind.always === true && before !== undefined && leavingHostNames(change).length === 0
         ? []
         : kind.plan(world, change, inputs),
-    ...(kind.brief === undefined ? {} : { brief: kind.brief }),
+    ...(kind.summarize === undefined ? {} : { summarize: kind.summarize }),
   }));
   const attention = notes.filter((note) => !routine.includes(note));
   return {

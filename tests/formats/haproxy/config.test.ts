@@ -9,7 +9,7 @@ import {
   serverEntries,
 } from "../../../providers/formats/haproxy/edit.ts";
 import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";
 
 const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "/etc/haproxy/haproxy.cfg", text }]);

@@ -14,7 +14,7 @@ import {
 } from "../../../providers/formats/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import { fileFactsOf, removalPlanOf, worldAfter } from "../../support/world.ts";
 
 const asNamedTexts = (texts: Readonly<Record<string, string>>): NamedText[] =>

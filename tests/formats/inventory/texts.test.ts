@@ -11,7 +11,7 @@ import { isReachable } from "../../../providers/formats/facts.ts";
 import { inventoryGroups } from "../../../providers/formats/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import { fileFactsOf, inventoryText, probed, removalPlanOf } from "../../support/world.ts";
 
 const parsers = ["readIni", "readYamlPairs"];

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   Refusal,
-  Unanswered,
+  FactsUnavailable,
   missingRisks,
   refusalTexts,
-  withoutDoubles,
+  dedupeRefusals,
 } from "../../../providers/formats/text/refusal.ts";
 
 const risk = "local-data:m-1";
@@ -30,7 +30,7 @@ describe("a refusal", () => {
     assert.equal(new Refusal("private-key", "the key cannot be read", { cause }).cause, cause);
   });
   it("of facts that are missing is one", () => {
-    const refusal = new Unanswered("m-1 could not be asked", { about: "m-1" });
+    const refusal = new FactsUnavailable("m-1 could not be asked", { about: "m-1" });
     assert.ok(refusal instanceof Refusal);
     assert.deepEqual([refusal.name, refusal.code, refusal.about], ["Refusal", "unanswered", "m-1"]);
   });
@@ -73,7 +73,7 @@ describe("doubles", () => {
     line,
   ];
   it("are those of one code about one thing, whatever their texts; the first stays", () =>
-    assert.deepEqual(withoutDoubles(found), [found[0], found[2], found[3]]));
+    assert.deepEqual(dedupeRefusals(found), [found[0], found[2], found[3]]));
   it("are none among different ones", () =>
-    assert.deepEqual(refusalTexts(withoutDoubles(found.slice(1, 3))), refusalTexts(found.slice(1, 3))));
+    assert.deepEqual(refusalTexts(dedupeRefusals(found.slice(1, 3))), refusalTexts(found.slice(1, 3))));
 });

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { atScriptEnd } from "../../../providers/formats/text/shell-cleanup.ts";
+import { cleanupOnExit } from "../../../providers/formats/text/shell-cleanup.ts";
 import { waitForFile } from "../../remote/until.ts";
 
 const signalsFolder = mkdtempSync(join(tmpdir(), "signals-"));
@@ -24,7 +24,7 @@ async function ended(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> 
   const cwd = mkdtempSync(join(signalsFolder, "run-"));
   const at = (name: string): string => join(cwd, name);
   writeFileSync(at("mark"), "");
-  const script = `${atScriptEnd(`${stopUntil("clearing")}; rm mark`)}; ${stopUntil("working")}; exit 3`;
+  const script = `${cleanupOnExit(`${stopUntil("clearing")}; rm mark`)}; ${stopUntil("working")}; exit 3`;
   // a group of its own, as `timeout` makes one
   const child = spawn(shell, ["-c", script], { cwd, detached: true, stdio: "ignore" });
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));

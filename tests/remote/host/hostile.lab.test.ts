@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import fc from "fast-check";
 import { takeArchive } from "../../../providers/backup/apply-archive.ts";
-import { largestFile, scriptInParts } from "../../../providers/cluster/host/framed-output.ts";
+import { maxFileBytes, withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import { masterFacts } from "../../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../../providers/cluster/master/probe.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
-import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
 import { lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { printMarkShell } from "../../../providers/remote/ssh/login-noise.ts";
@@ -49,7 +49,7 @@ async function forced(script: string): Promise<Sshd> {
 }
 
 it("an answer in parts that breaks off is in no error: it holds whole files", async () => {
-  const script = `${scriptInParts("part secrets seq 1000")}; exit 3`;
+  const script = `${withFramedOutput("part secrets seq 1000")}; exit 3`;
   await assert.rejects(openHost(sshd).ask(script, quick), ({ message }: Error) => {
     assert.match(message, /exit 3[^]*\(encoded\)/);
     return !/[A-Za-z\d+/]{60}/.test(message);
@@ -155,9 +155,9 @@ describe("a host that answers what it pleases", () => {
   for (const [what, script, seen] of cases)
     it(`${what}: bounded, nothing known, nothing to harm a terminal`, async () => {
       const host = openHost(await forced(script));
-      const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
+      const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
       const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/backup" });
-      const facts = await askHost(host, probe, asked, masterFacts);
+      const facts = await queryHost(host, probe, asked, masterFacts);
       if ("unreachable" in facts) {
         assert.match(facts.unreachable, seen);
         assert.doesNotMatch(facts.unreachable, /[\x00-\x09\x0b-\x1f\x7f-\x9f]/);

@@ -19,7 +19,7 @@ import { deafPort } from "../../../lab/ports.ts";
 import { probeMachine } from "../../../providers/cluster/host/collect.ts";
 import type { LogInSettings } from "../../../providers/formats/settings.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
-import { atScriptEnd } from "../../../providers/formats/text/shell-cleanup.ts";
+import { cleanupOnExit } from "../../../providers/formats/text/shell-cleanup.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
@@ -373,7 +373,7 @@ describe("commands", () => {
     const deadline = await shortDeadline(host);
     for (const stdin of [undefined, "x"]) {
       const mark = join(sshd.folder, `mark_${stdin ?? ""}`);
-      const script = `${sh`mark=${mark}`}; ${atScriptEnd('rm "$mark"')}; echo $$ >"$mark"; echo begun; sleep 120 & wait; echo after`;
+      const script = `${sh`mark=${mark}`}; ${cleanupOnExit('rm "$mark"')}; echo $$ >"$mark"; echo begun; sleep 120 & wait; echo after`;
       const error = await failure(
         host.run(script, { what: "waiting", deadline, ...(stdin === undefined ? {} : { stdin }) }),
       );

@@ -24,7 +24,7 @@ import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { addressesOf, asNodes } from "../../../providers/formats/roles.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askWorkTree } from "../../../providers/resources/ansible-inventory/collect.ts";
+import { collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { inventoryText, master, removalPlanOf } from "../../support/world.ts";
@@ -63,7 +63,7 @@ async function lookAtWorkTree(wanted: Change): Promise<World> {
   assert.ok(!("unreachable" in facts));
   const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
   const probes = { git: (facts: InventoryFacts) => askGit(facts, home), inventoryCopies: readKeptCopies };
-  return { ...world, ...(await askWorkTree({ ...world, inventory }, wanted, probes)) };
+  return { ...world, ...(await collectGitStatus({ ...world, inventory }, wanted, probes)) };
 }
 async function planInTree(commit = true, wanted = change): Promise<Step[]> {
   const asked = withCommitSetting(commit, wanted);

@@ -41,7 +41,7 @@ import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import { inventoryText, removalPlanOf } from "../../support/world.ts";
 import { withoutAnsible } from "./ansible.ts";
 

@@ -33,13 +33,13 @@ import { missingMasters } from "../../../providers/engine/model/inventory.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
-import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askAnsibleOn, askWorkTree } from "../../../providers/resources/ansible-inventory/collect.ts";
+import { askAnsibleOn, collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";
 import { withoutAnsible } from "./ansible.ts";
 
@@ -103,7 +103,7 @@ const changeThere = (change: Change, over: object = {}): Change => ({
 async function seen(change: Change): Promise<InventoryFacts> {
   const words = hostPatterns("master-3.example.com", "192.168.55.21").whole;
   const asked = { what: "reading the inventory", deadline: 60, limit: 2 ** 26 };
-  const facts = await askHost(host, inventoryProbe(path, words), asked, (stdout) => inventoryFacts(stdout, path));
+  const facts = await queryHost(host, inventoryProbe(path, words), asked, (stdout) => inventoryFacts(stdout, path));
   assert.ok(!("unreachable" in facts), JSON.stringify(facts));
   return missingMasters(facts, change).length > 0 ? readKeptCopies(host, facts) : facts;
 }
@@ -140,7 +140,10 @@ describe("a folder of inventories on another host", () => {
       /^admin\.example\.com: .*group_vars\/OSEv3\.yml names a host that leaves \(line 2\)/m,
     );
     // git is asked on this machine only
-    assert.deepEqual(await askWorkTree({ ...world, inventory: facts }, changeThere(removing), sshDriver.probes), {});
+    assert.deepEqual(
+      await collectGitStatus({ ...world, inventory: facts }, changeThere(removing), sshDriver.probes),
+      {},
+    );
   });
 
   it("each file is edited, with its owner and mode; copies are bounded; the link stays; twice is once", async () => {

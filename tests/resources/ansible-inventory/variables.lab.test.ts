@@ -13,7 +13,7 @@ import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { putInHome, useEmptyHome } from "../../remote/home.ts";
-import { judgeInTexts } from "../../support/preflight.ts";
+import { preflightTexts } from "../../support/preflight.ts";
 import { masterAddress, mastersOf, removalPlanOf } from "../../support/world.ts";
 import { withoutAnsible } from "./ansible.ts";
 
@@ -43,7 +43,7 @@ const aliased = {
 };
 function adoptionWith(inventory: InventoryFacts) {
   const { world, change } = removalPlanOf(4, []);
-  return judgeInTexts({ ...world, inventory }, change, undefined);
+  return preflightTexts({ ...world, inventory }, change, undefined);
 }
 
 it("masters whose addresses stand only in host_vars are adopted, and nobody is called undeclared", async () => {
@@ -112,7 +112,7 @@ it("Ansible opens a vault, and logs nothing; without its password the file is na
   assert.match(notes.join("\n"), /ocp-m3 .* may be master-3\.example\.com/);
   assert.doesNotMatch(notes.join("\n"), /host-gone/);
   const { world, change } = removalPlanOf(4, [3]);
-  const leaving = judgeInTexts({ ...world, inventory: locked }, change, mastersOf(4));
+  const leaving = preflightTexts({ ...world, inventory: locked }, change, mastersOf(4));
   assert.match(leaving.notes.join("\n"), /has master-3\S+ by no name or address, and the variables in \S+ocp-m3\.yml/);
   putInHome({ password: '#!/bin/sh\necho "$VAULT_WORD"\n' });
   chmodSync("password", 0o700);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { authorityNotes, custodyOf, keeperOf } from "../../../providers/actions/ca-holders.ts";
-import type { ArchivedAuthority } from "../../../providers/cluster/archive/archived-ca.ts";
+import { authorityNotes, findCaHolders, keeperOf } from "../../../providers/actions/ca-holders.ts";
+import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { signerFolders } from "../../../providers/cluster/paths.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
-import { Refusal, Unanswered } from "../../../providers/formats/text/refusal.ts";
+import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
 import { planAuthority } from "../../../providers/resources/certificate-authority/plan.ts";
 import {
   archivedAuthorityOf,
@@ -59,7 +59,7 @@ const withInventory = (world: World, edit: (text: string) => string): World => (
   ...world,
   inventory: inventoryOfFile("/srv/stack/hosts", edit(inventoryText(4))),
 });
-const withArchives = (world: World, n: number, ...archives: ArchivedAuthority[]): World => ({
+const withArchives = (world: World, n: number, ...archives: ArchivedCa[]): World => ({
   ...world,
   archives: { ...world.archives, [master(n)]: archives },
 });
@@ -275,9 +275,9 @@ describe("who holds it, and who is to have it", () => {
         0: [authorityFactsAt(etcdSerialPath, "0A")],
         2: [authorityFactsAt(etcdSerialPath, "0A")],
       });
-      assert.equal(custodyOf(alike, change, "etcd").holder?.host, master(2));
+      assert.equal(findCaHolders(alike, change, "etcd").holder?.host, master(2));
       assert.equal(
-        custodyOf(
+        findCaHolders(
           holding(world, { 0: [authorityFactsAt(etcdSerialPath, "0A")], 2: [authorityFactsAt(etcdSerialPath, "0A")] }),
           change,
           "etcd",
@@ -385,12 +385,12 @@ describe("the holder is gone", () => {
   it("not acknowledged: unanswered", () =>
     assert.throws(
       () => planAuthority(gone, fourth.change),
-      (error) => error instanceof Unanswered,
+      (error) => error instanceof FactsUnavailable,
     ));
   it("a survivor that cannot be asked: unanswered", () =>
     assert.throws(
       () => planAuthority(unreachable(world, master(2)), fourth.change),
-      (error) => error instanceof Unanswered,
+      (error) => error instanceof FactsUnavailable,
     ));
 });
 
@@ -400,7 +400,7 @@ describe("what is refused is not planned", () => {
     assert.throws(
       () => planAuthority(state, fourth.change),
       (error) =>
-        error instanceof Refusal && !(error instanceof Unanswered) && /is not the cluster's/.test(error.message),
+        error instanceof Refusal && !(error instanceof FactsUnavailable) && /is not the cluster's/.test(error.message),
     );
   });
 });
@@ -425,8 +425,8 @@ it("whoever holds what: the plan, carried out, leaves nothing to do and lowers n
       const done = settled(state, change);
       assert.deepEqual(stepsInBrief(done, change), []);
       for (const name of ["openshift", "etcd"] as const) {
-        const before = custodyOf(state, change, name).holder;
-        const now = custodyOf(done, withLeaving(change, {}), name).holder;
+        const before = findCaHolders(state, change, name).holder;
+        const now = findCaHolders(done, withLeaving(change, {}), name).holder;
         assert.equal(now?.serial, before?.serial);
       }
     }),

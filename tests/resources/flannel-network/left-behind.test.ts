@@ -12,7 +12,7 @@ import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import type { Inputs } from "../../../providers/engine/model/inputs.ts";
-import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
@@ -80,11 +80,11 @@ class FlannelHosts {
     return this as unknown as Session;
   }
   /** As Preflight has it: master-3 is not over while a node's file names it, or may. */
-  get learnt(): LearntFacts {
+  get learnt(): SharedFacts {
     const isNamed = JSON.stringify(this.world.nodes).includes(m3);
     const decision = decisionToRetire({ [m3]: four[m3] ?? "" });
     const ledger = updateOperations(decision.ledger, () => ({ state: isNamed ? "open" : "done" }));
-    return { ...nothingLearnt, decision: { ...decision, ledger } };
+    return { ...noSharedFacts, decision: { ...decision, ledger } };
   }
   learn(): void {
     // it is seen anew each time

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import { controllersAreLed } from "../../../providers/resources/master-config/apply-restart-api.ts";
 import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
 import { master, probed, removalPlanOf } from "../../support/world.ts";
@@ -32,7 +32,7 @@ function contextWithLeases(renews: (name: string, now: number) => number): {
     });
   };
   const session = { host: () => ({ ask: run }) } as unknown as StepContext["session"];
-  return { context: { session, change, learnt: nothingLearnt, say: () => undefined }, asked: () => asked };
+  return { context: { session, change, learnt: noSharedFacts, say: () => undefined }, asked: () => asked };
 }
 
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: startTime }));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import { apiManifestPath } from "../../../providers/cluster/master/restart-annotation.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
@@ -69,7 +69,7 @@ class RestartedApi {
       permit: () => Promise.resolve(),
       pages: { found: show, log: { page: show } },
     } as unknown as StepContext["session"];
-    return restartMaster({ session, change, learnt: nothingLearnt, say: () => undefined }, { ...step, balancers: [] });
+    return restartMaster({ session, change, learnt: noSharedFacts, say: () => undefined }, { ...step, balancers: [] });
   }
   #answer(what: string): string {
     const at = Math.min(Math.floor(this.seconds / 10), this.#states.length - 1);

@@ -43,7 +43,7 @@ describe("APIs restart", () => {
       led({ "kube-scheduler": master(3) }),
     ])
       assert.deepEqual(order(state), declared);
-    const on = (state: World) => masterConfig.brief(planMasterConfig(state, change), state, change).on;
+    const on = (state: World) => masterConfig.summarize(planMasterConfig(state, change), state, change).on;
     assert.match(on(led({ "kube-scheduler": master(3) })), /one by one, their leader last, out of/);
     assert.match(on(led({ "kube-scheduler": master(0) })), /^master-1, master-2, master-0, one by one, out of/);
   });

@@ -10,7 +10,7 @@ import { hashFile, manifestPath } from "../../../providers/backup/store/local-ar
 import { readArchivedFiles } from "../../../providers/backup/store/master-archives.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
-import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { changeWithout, master } from "../../support/world.ts";
 import { CredentialTree } from "../retirement-report/credential-tree.ts";
@@ -44,7 +44,7 @@ async function missingOn(name: string, isLinked = false): ReturnType<typeof look
   const session = { settings, archive: folder, host: () => tree.remote() };
   const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine: "ab" } as const;
   try {
-    return await lookAtCredentials(session as unknown as LookAccess, name, returning, tree.root);
+    return await lookAtCredentials(session as unknown as FactSource, name, returning, tree.root);
   } finally {
     tree.remove();
   }

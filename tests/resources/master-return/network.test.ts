@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import { type FailureOutcome, RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import {
@@ -36,7 +36,7 @@ function play(answers: Record<string, (string | Error)[]>) {
   };
   const pages = { found: (note: string) => notes.push(note) };
   const session = { host: () => ({ ask, run }), permit: () => Promise.resolve(), pages } as unknown as Session;
-  const context: StepContext = { session, change: changeWithout(4, []), learnt: nothingLearnt, say: () => undefined };
+  const context: StepContext = { session, change: changeWithout(4, []), learnt: noSharedFacts, say: () => undefined };
   return { context, sent, notes };
 }
 

@@ -15,7 +15,7 @@ import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import { masterFacts } from "../../../providers/cluster/master/facts.ts";
 import { machineProbe, parseMissing } from "../../../providers/cluster/master/prerequisites.ts";
 import type { MachineSeen, MasterArchive } from "../../../providers/cluster/master/return-facts.ts";
-import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
@@ -93,7 +93,7 @@ function seenOn(name: string, hasMultipathConf = false): Promise<MachineSeen> {
   const peer = {
     ask: () => Promise.resolve({ stdout: probed({ daemonsets: ["end\n", 0] }) }),
   } as unknown as RemoteHost;
-  const session = { settings, archive: top } as LookAccess;
+  const session = { settings, archive: top } as FactSource;
   return lookAtNewMachine(session, { name, ask } as unknown as RemoteHost, masterFacts(probed({})), [peer]);
 }
 

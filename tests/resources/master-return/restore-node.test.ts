@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it, mock } from "node:test";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { restoreNode } from "../../../providers/resources/master-return/apply.ts";
 import { withPlayedClock } from "../../support/fake-clock.ts";
@@ -23,7 +23,7 @@ it("waits for the HostSubnet, and puts back only the egress IPs that are still f
   const run = (script: string) => Promise.resolve(sent.push(script.replace(/.* oc /, "")));
   const change = changeWithout(4, []);
   const session = { host: () => ({ ask, run }), permit: () => Promise.resolve() } as unknown as Session;
-  const context: StepContext = { session, change, learnt: nothingLearnt, say: (text) => said.push(text) };
+  const context: StepContext = { session, change, learnt: noSharedFacts, say: (text) => said.push(text) };
   const failure = await withPlayedClock(() =>
     restoreNode(context, {
       do: "restore-node",

@@ -6,7 +6,7 @@ import { carryOutSteps } from "../../../providers/engine/lifecycle/apply-steps.t
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { filterKeys } from "../../../providers/formats/collections.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
@@ -88,7 +88,7 @@ class PlayedNodes {
     } as unknown as Session;
     const steps = planDrain(worldWithWorkers(), withLeavingNodes(change));
     return carryOutSteps(
-      { session, change, learnt: nothingLearnt, say: nothing },
+      { session, change, learnt: noSharedFacts, say: nothing },
       { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },
       { begun: new Map(), done: new Set(), records: [], left: new Map() },
     );

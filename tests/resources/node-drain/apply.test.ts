@@ -11,7 +11,7 @@ import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { masterFacts } from "../../../providers/cluster/master/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
@@ -169,7 +169,7 @@ class Played {
     return {
       session: session as unknown as StepContext["session"],
       change: of,
-      learnt: nothingLearnt,
+      learnt: noSharedFacts,
       say: (text) => this.said.push(text),
     };
   }

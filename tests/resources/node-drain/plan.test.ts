@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { podsLeftInWords, rehearseDrain } from "../../../providers/actions/drain/dry-run.ts";
 import { nodeStanding, nodeStandingInWords } from "../../../providers/actions/drain/node-status.ts";
 import { planBalancerReturn } from "../../../providers/actions/pools/plan-put-back.ts";
-import type { Budget, BudgetFacts, PodLabels } from "../../../providers/cluster/api/disruption-budgets.ts";
+import type { Pdb, PdbFacts, PodLabels } from "../../../providers/cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../../providers/cluster/api/facts.ts";
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
@@ -15,7 +15,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
 import { rememberedLines } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
-import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   haproxyText,
   master,
@@ -45,7 +45,7 @@ const pod = (name: string, over: Partial<PodFacts> = {}): PodFacts => ({
   phase: "Running",
   ...over,
 });
-const budget = (name: string, over: Partial<Budget> = {}): Budget => ({
+const budget = (name: string, over: Partial<Pdb> = {}): Pdb => ({
   namespace: "demo",
   name,
   allowed: 1,
@@ -61,11 +61,11 @@ const labelled = (pods: readonly PodFacts[], labels: Record<string, string> = { 
   new Map(
     pods.map((pod) => [`${pod.namespace}/${pod.name}`, { labels: new Map(Object.entries(labels)), ending: false }]),
   );
-const factsOf = (pods: readonly PodFacts[], ...budgets: Budget[]): BudgetFacts => ({
+const factsOf = (pods: readonly PodFacts[], ...budgets: Pdb[]): PdbFacts => ({
   budgets,
   pods: new Map([[node, labelled(pods)]]),
 });
-const withPods = (state: World, pods: readonly PodFacts[], ...budgets: Budget[]): World => ({
+const withPods = (state: World, pods: readonly PodFacts[], ...budgets: Pdb[]): World => ({
   ...withCluster(state, { pods: { [node]: pods } }),
   budgets: factsOf(pods, ...budgets),
 });
@@ -226,7 +226,7 @@ describe("preview rehearses the drain", () => {
     fc.assert(
       fc.property(pods, budgets, (podsGiven, budgetsGiven) => {
         const all = podsGiven.map(({ name, kind, namespace }) => pod(name, { owner: kind, namespace }));
-        const facts: BudgetFacts = {
+        const facts: PdbFacts = {
           budgets: budgetsGiven.map(({ name, namespace, app, allowed }) =>
             budget(name, { namespace, allowed, selector: { labels: new Map([["app", app]]), requirements: [] } }),
           ),
@@ -267,7 +267,7 @@ describe("preview rehearses the drain", () => {
 });
 
 describe("why pods are still there", () => {
-  const left = (pods: PodFacts[], facts: BudgetFacts) => podsLeftInWords(node, pods, facts);
+  const left = (pods: PodFacts[], facts: PdbFacts) => podsLeftInWords(node, pods, facts);
   it("a budget, two, none, and one that ends slowly", () => {
     assert.equal(
       left([pod("web-1")], factsOf([pod("web-1")], full)),
@@ -278,7 +278,7 @@ describe("why pods are still there", () => {
       /^demo\/web-1 \(the budgets demo\/web and demo\/b select it, which the eviction API refuses for ever\)/,
     );
     assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x (no budget selects it)");
-    const ends: BudgetFacts = {
+    const ends: PdbFacts = {
       budgets: [full],
       pods: new Map([[node, new Map([["demo/x", { labels: new Map(), ending: true }]])]]),
     };

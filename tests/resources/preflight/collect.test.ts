@@ -214,7 +214,7 @@ describe("the first preview", () => {
 
 describe("the resources after it", () => {
   staged();
-  const unjudged = { ...preflight, asks: [], judge: () => ({ refusals: [], passing: [], notes: [] }) };
+  const unjudged = { ...preflight, extraFacts: [], checkChange: () => ({ refusals: [], passing: [], notes: [] }) };
   it("a new one treats it as leaving, and the next run after a failure too", async () => {
     cluster.begun = true;
     cluster.session.learn({ decision: decisionToRetire({ [m3]: masterAddress(3) }) });

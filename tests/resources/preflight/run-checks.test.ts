@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { toleranceInWords } from "../../../providers/checks/etcd/quorum.ts";
-import type { ArchivedAuthority } from "../../../providers/cluster/archive/archived-ca.ts";
+import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import { type QuorumState, quorum } from "../../../providers/cluster/etcd/quorum.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { withLeaving, withLogIns, withStaying } from "../../../providers/engine/model/change-edits.ts";
@@ -11,7 +11,7 @@ import { type HostAddresses, isReachable } from "../../../providers/formats/fact
 import { HaproxyConfig } from "../../../providers/formats/haproxy/edit.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../support/chain-planners.ts";
-import { type JudgementInTexts, judgeInTexts as judge } from "../../support/preflight.ts";
+import { type JudgementInTexts, preflightTexts as judge } from "../../support/preflight.ts";
 import {
   archivedAuthorityOf,
   authorityFactsAt,
@@ -877,7 +877,7 @@ describe("the certificate authorities", () => {
       const identity = { ...acknowledged.settings.backup, identity: "~/age.key" };
       const opened = { ...acknowledged, settings: { ...acknowledged.settings, backup: identity } };
       const stored = { sha256: sha256OfText("age"), bytes: 900 };
-      const withArchives = (...archives: ArchivedAuthority[]): World => ({
+      const withArchives = (...archives: ArchivedCa[]): World => ({
         ...gone,
         archives: { [master(0)]: archives },
       });

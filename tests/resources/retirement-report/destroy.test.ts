@@ -24,7 +24,7 @@ import { hashedFiles, hashedFilesScript } from "../../../providers/cluster/crede
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/edit.ts";
@@ -122,7 +122,7 @@ function archived(files: Readonly<Record<string, string>>, more: object = {}, fi
 const context = (world: World = retiredChange, more: object = {}): StepContext => ({
   change,
   say: (text) => lines.push(text),
-  learnt: { ...nothingLearnt, known },
+  learnt: { ...noSharedFacts, known },
   session: {
     archive: host.at("archive"),
     forget: () => undefined,
@@ -378,7 +378,7 @@ describe("the plan", () => {
     assert.deepEqual(backups(keeps), [false, false, false, false]);
   });
   it("its line on the page says so", () => {
-    const line = (of: Change) => retirementReport.brief(planReport(before.world, of), before.world, of).on;
+    const line = (of: Change) => retirementReport.summarize(planReport(before.world, of), before.world, of).on;
     assert.equal(line(keeps), "Nodes and controllers; who still names master-3; credentials there");
     assert.equal(line(change), "Nodes and controllers; who still names master-3; credentials there are destroyed");
   });

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { noteHeartbeats } from "../../../providers/actions/collect-cluster.ts";
 import { withFirstSeen } from "../../../providers/cluster/api/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import { proveCluster } from "../../../providers/resources/retirement-report/apply.ts";
 import { planProof } from "../../../providers/resources/retirement-report/plan.ts";
 import { withPlayedClock } from "../../support/fake-clock.ts";
@@ -45,7 +45,7 @@ class FakeCluster {
   asked: string[] = [];
   readonly said: string[] = [];
 
-  learnt = nothingLearnt;
+  learnt = noSharedFacts;
 
   get context(): StepContext {
     const host = (name: string) => ({
@@ -65,7 +65,7 @@ class FakeCluster {
         return Promise.resolve({ code: 0, stdout, stderr: "" });
       },
     });
-    const learn = (more: Partial<LearntFacts>): void => void (this.learnt = { ...this.learnt, ...more });
+    const learn = (more: Partial<SharedFacts>): void => void (this.learnt = { ...this.learnt, ...more });
     const session = { host, learn, learnt: this.learnt } as unknown as StepContext["session"];
     return { session, change, learnt: { ...this.learnt, before: this.before }, say: (text) => this.said.push(text) };
   }

@@ -6,7 +6,7 @@ import { endpointScript } from "../../../providers/cluster/api/endpoint-scripts.
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
-import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { PlayedHost, shells } from "../../support/fake-host.ts";
 import { master, removalPlanOf } from "../../support/world.ts";
@@ -42,7 +42,7 @@ async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked
     },
   });
   const session = { host } as unknown as StepContext["session"];
-  await withdrawEndpoint({ session, change: wanted, learnt: nothingLearnt, say: (text) => lines.push(text) }, name);
+  await withdrawEndpoint({ session, change: wanted, learnt: noSharedFacts, say: (text) => lines.push(text) }, name);
   return { asked: all, said: lines };
 }
 

@@ -11,7 +11,7 @@ import { canonicalAddress, mayBeSameHost } from "../../../formats/addresses.ts";
 import { isReachable } from "../../../formats/facts.ts";
 import { HaproxyConfig, apiLines, serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
-import { unlessRefused } from "../../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import type { UndeclaredHost } from "./hosts.ts";
 
 /** Its API's manifest lies in `disabled/`: the first thing on the host itself that a retirement does. */
@@ -81,4 +81,4 @@ export function isRetirementBegun(
   return isApiDisabled(host) && left;
 }
 
-const isCertain = (ask: () => boolean): boolean => unlessRefused(ask) ?? false;
+const isCertain = (ask: () => boolean): boolean => undefinedIfRefused(ask) ?? false;

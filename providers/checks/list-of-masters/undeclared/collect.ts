@@ -1,13 +1,13 @@
 /** Looks at undeclared masters, and at the copies that earlier runs kept of the load balancers' files. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
-import type { LookAccess } from "../../../engine/lifecycle/fact-access.ts";
+import type { FactSource } from "../../../engine/lifecycle/fact-access.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { filterKeys } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
 import { undeclaredToVisit } from "./verdicts.ts";
 
 /** The part `undeclared` of the world; nothing where every master is declared. Never throws. */
-export async function lookAtUndeclared(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const wanted = undeclaredToVisit(world, change);
   if (Object.keys(wanted).length === 0) return {};
   const unanswered = filterKeys(wanted, (name) => !(name in world.hosts));
@@ -15,7 +15,7 @@ export async function lookAtUndeclared(session: LookAccess, world: World, change
   return { undeclared: { hosts, kept } };
 }
 
-async function lookAtKeptFiles(session: LookAccess, world: World) {
+async function lookAtKeptFiles(session: FactSource, world: World) {
   const balancers = Object.entries(session.settings.loadBalancers).flatMap(([name, entry]) => {
     const facts = world.balancers[name];
     return entry.kind === "haproxy" && isReachable<BalancerFacts>(facts) && facts.config.files.length > 0

@@ -1,5 +1,5 @@
 /** Groups sightings into hosts: those that share a name or an address are the same host. */
-import { escapeControls, firstOfList } from "../../../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../../../formats/text/quote.ts";
 import type { Sighting } from "./sightings.ts";
 
 /** A host that the cluster names and nobody declares. */
@@ -84,7 +84,7 @@ const placeDetail = ({ place, at, detail }: Sighting): string => {
 export function sightingsInWords(sightings: readonly Sighting[]): string {
   const all = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
     const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];
-    return `${title} ${firstOfList(details, 6)}`.trim();
+    return `${title} ${truncatedList(details, 6)}`.trim();
   });
   return escapeControls(all.join(", "));
 }

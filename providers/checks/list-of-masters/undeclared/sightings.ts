@@ -15,7 +15,7 @@ import type { Inventories } from "../../../formats/inventory/files.ts";
 import { pythonString } from "../../../formats/inventory/model/host-names.ts";
 import { variableOf } from "../../../formats/inventory/model/resolve.ts";
 import { clientUrls } from "../../../formats/master-config.ts";
-import { unlessRefused } from "../../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 
 /**
  * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters'
@@ -80,7 +80,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
 }
 
 /** What is not understood is refused elsewhere. */
-const sightingsOrNone = (ask: () => Sighting[]): Sighting[] => unlessRefused(ask) ?? [];
+const sightingsOrNone = (ask: () => Sighting[]): Sighting[] => undefinedIfRefused(ask) ?? [];
 
 function etcdSightings(world: World, change: Change): Sighting[] {
   return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {

@@ -3,8 +3,8 @@ import { z } from "zod";
 import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
 import { sealedValue, usedVariables } from "../../../formats/inventory/variables.ts";
 import { sh } from "../../../formats/text/quote.ts";
-import { atScriptEnd } from "../../../formats/text/shell-cleanup.ts";
-import { answerParts, partUtf8, scriptInParts } from "../../host/framed-output.ts";
+import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../../host/framed-output.ts";
 import { ansibleTimeout } from "../ansible-check.ts";
 
 /**
@@ -12,10 +12,10 @@ import { ansibleTimeout } from "../ansible-check.ts";
  * the vault's secrets. Its input is `environmentAsInput`.
  */
 export const ansibleVariablesScript = (path: string, folder: string): string =>
-  scriptInParts(`eval "$(cat)" 2>/dev/null
+  withFramedOutput(`eval "$(cat)" 2>/dev/null
 command -v ansible-inventory >/dev/null 2>&1 || exit 0
 dir=$(mktemp -d) || exit 1
-${atScriptEnd('rm -rf -- "$dir"')}
+${cleanupOnExit('rm -rf -- "$dir"')}
 export LC_ALL=C.UTF-8 ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
 export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_EXPORT=false
 list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
@@ -34,7 +34,7 @@ const listSchema = z.object({
 
 /** Host → its variables; empty where Ansible is not installed or gave no answer. */
 export function readAnsibleVariables(stdout: string): Map<string, Variables> {
-  const part = answerParts(stdout).get("list");
+  const part = parseFramedOutput(stdout).get("list");
   return new Map(
     Object.entries(part?.state === 0 ? listedHostVars(partUtf8(part)) : {}).map(([host, variables]) => [
       host,

@@ -4,15 +4,15 @@ import { type Inventories, byAnsibleOrder } from "../../../formats/inventory/fil
 import {
   LineRefusal,
   type Variables,
-  type VariablesBeside,
-  nothingBeside,
+  type VarsFiles,
+  noVarsFiles,
 } from "../../../formats/inventory/model/inventory.ts";
 import { usedVariables } from "../../../formats/inventory/variables.ts";
 import { readVariableFile } from "../../../formats/inventory/yaml/read.ts";
-import { firstOfList } from "../../../formats/text/quote.ts";
+import { truncatedList } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import { sha256Hex } from "../../../formats/text/sha256.ts";
-import { type AnswerPart, largestFile, partUtf8 } from "../../host/framed-output.ts";
+import { type OutputPart, maxFileBytes, partUtf8 } from "../../host/framed-output.ts";
 
 /** Files and folders that are read; all together may be as large as one file of the inventory. */
 const mostEntries = 5000;
@@ -30,7 +30,7 @@ bytes=0 entries=0
   if [ $entries -gt ${mostEntries} ]; then value vars-cut; break; fi
   value vars-path "$path"
   if [ "$kind" = d ]; then [ -r "$path" ] && [ -x "$path" ] || frame vars-file unreadable
-  elif [ $((bytes + size)) -gt ${largestFile} ]; then frame vars-file large
+  elif [ $((bytes + size)) -gt ${maxFileBytes} ]; then frame vars-file large
   else bytes=$((bytes + size)); file vars-file "$path"; fi
 done )`;
 
@@ -38,7 +38,7 @@ interface VariableEntry {
   /** From `host_vars` or `group_vars` on. */
   readonly path: string;
   /** Undefined for a folder. */
-  readonly part: AnswerPart | undefined;
+  readonly part: OutputPart | undefined;
 }
 
 /**
@@ -47,22 +47,22 @@ interface VariableEntry {
  * @param like that of an earlier look; it is returned, with Ansible's answer, if no file has changed
  */
 export function variablesBeside(
-  parts: readonly (readonly [string, AnswerPart])[],
+  parts: readonly (readonly [string, OutputPart])[],
   hashes: readonly string[],
-  like?: VariablesBeside,
-): VariablesBeside {
+  like?: VarsFiles,
+): VarsFiles {
   const entries = parts.flatMap(([name, part], at): VariableEntry[] => {
     const [next, content] = parts[at + 1] ?? [];
     return name === "vars-path" ? [{ path: partUtf8(part), part: next === "vars-file" ? content : undefined }] : [];
   });
-  if (entries.every(({ part }) => part === undefined)) return nothingBeside;
+  if (entries.every(({ part }) => part === undefined)) return noVarsFiles;
   const folder = partUtf8(parts.find(([name]) => name === "beside")?.[1]);
   const contents = entries.map(({ path, part }) => [path, part?.state, partUtf8(part)]);
   const digest = sha256Hex(JSON.stringify([folder, hashes, contents]));
   if (like?.digest === digest) return like;
   if (parts.some(([name]) => name === "vars-cut"))
     return {
-      ...nothingBeside,
+      ...noVarsFiles,
       digest,
       unread: [`${folder}/host_vars and group_vars (more than ${mostEntries} files)`],
     };
@@ -80,7 +80,7 @@ type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly 
 
 function readEntryVariables({ part }: VariableEntry): EntryVariables {
   if (part === undefined) return {};
-  if (part.state === "large") return { flaw: `with it they are larger than ${largestFile / 2 ** 20} MiB` };
+  if (part.state === "large") return { flaw: `with it they are larger than ${maxFileBytes / 2 ** 20} MiB` };
   if (part.state !== 0) return { flaw: "it may not be read" };
   if (part.bytes.includes(0)) return { flaw: "it holds zero bytes, as UTF-16 does: save it as UTF-8" };
   try {
@@ -112,13 +112,13 @@ export const repeatedVariableNotes = ({ files, beside }: Inventories): string[] 
     .filter(({ lines }) => lines.length > 0)
     .map(
       ({ path, lines }) =>
-        `${path} sets a variable a second time in line ${firstOfList(lines.map(String), 10)}: the last value counts, as for Ansible`,
+        `${path} sets a variable a second time in line ${truncatedList(lines.map(String), 10)}: the last value counts, as for Ansible`,
     );
 
 /** One note, or none. */
-export const unreadVariableNotes = ({ unread }: VariablesBeside): string[] =>
+export const unreadVariableNotes = ({ unread }: VarsFiles): string[] =>
   unread.length === 0
     ? []
     : [
-        `the variables in ${firstOfList(unread, 4)} were not read: if an address or a log-in stands there, make \`ansible-inventory --list\` work in the project's folder without a question (for a vault, by ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE)`,
+        `the variables in ${truncatedList(unread, 4)} were not read: if an address or a log-in stands there, make \`ansible-inventory --list\` work in the project's folder without a question (for a vault, by ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE)`,
       ];

@@ -4,7 +4,7 @@ import { backendOf, isMaintained, isRowOf, isServerUp, runtimeCommand } from "..
 import { groupBy } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
 import { type FileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
-import { unlessRefused } from "../../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
 import type { PartFault } from "../check-result.ts";
 import { identityAtBalancer } from "../pools.ts";
@@ -33,7 +33,7 @@ export function findPoolFaults(master: string, world: World, change: Change): Pa
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
   if (!facts.active) return [{ state: "gets no traffic", fix: "start haproxy there" }];
   const linesOf = (name: string): FileEntry[] | undefined =>
-    unlessRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
+    undefinedIfRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
   const lines = linesOf(master);
   if (lines === undefined) return [];
   if (lines.length > 0) return lines.flatMap((line) => faultOfLine(line, facts) ?? []);

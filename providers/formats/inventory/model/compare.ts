@@ -1,5 +1,5 @@
 /** What an edit of an inventory changes for Ansible. Messages hold no values: any may be a secret. */
-import { firstOfList } from "../../text/quote.ts";
+import { truncatedList } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { VariableValue, Variables } from "./inventory.ts";
 import type { ResolvedGroup, ResolvedHost, ResolvedInventory } from "./resolve.ts";
@@ -24,7 +24,7 @@ export function proveEdit(before: ResolvedInventory, after: ResolvedInventory, i
   if (difference !== undefined)
     throw new Refusal(
       "edit-changes-others",
-      `taking out ${firstOfList([...intended.leaving, ...(intended.partly ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
+      `taking out ${truncatedList([...intended.leaving, ...(intended.partly ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
     );
 }
 

@@ -23,7 +23,7 @@ export interface VariableValue {
 export type Variables = ReadonlyMap<string, VariableValue>;
 
 /** What `group_vars` and `host_vars` beside an inventory say of addresses and log-ins. */
-export interface VariablesBeside {
+export interface VarsFiles {
   /** Of these files and the inventory's own. */
   readonly digest: string;
   readonly groups: ReadonlyMap<string, Variables>;
@@ -36,7 +36,7 @@ export interface VariablesBeside {
   readonly repeated: readonly { readonly path: string; readonly lines: readonly number[] }[];
 }
 
-export const nothingBeside: VariablesBeside = {
+export const noVarsFiles: VarsFiles = {
   digest: "",
   groups: new Map(),
   hosts: new Map(),

@@ -9,8 +9,8 @@ import {
   type Inventory,
   type VariableValue,
   type Variables,
-  type VariablesBeside,
-  nothingBeside,
+  type VarsFiles,
+  noVarsFiles,
 } from "./inventory.ts";
 
 export interface ResolvedGroup {
@@ -46,10 +46,7 @@ export const variableOf = ({ beside, own, inherited }: ResolvedHost, key: string
  * @throws Refusal naming the line of a child or `:vars` section whose group is nowhere declared, or of a cycle, and a
  *   group whose priority is no number.
  */
-export function resolveInventory(
-  files: readonly Inventory[],
-  beside: VariablesBeside = nothingBeside,
-): ResolvedInventory {
+export function resolveInventory(files: readonly Inventory[], beside: VarsFiles = noVarsFiles): ResolvedInventory {
   const graph = graphOf(files);
   const ownVariables = ownVariablesOf(files, graph);
   const direct = directMembersOf(files, graph);
@@ -298,7 +295,7 @@ function inheritFromGroups(
   direct: readonly string[],
   { above, depth }: GroupGraph,
   groups: ReadonlyMap<string, ResolvedGroup>,
-  beside: VariablesBeside,
+  beside: VarsFiles,
 ): Pick<ResolvedHost, "groups" | "inherited"> {
   const names = [...new Set(["all", ...direct.flatMap((group) => [...(above.get(group) ?? [])])])];
   const rank = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];

@@ -5,7 +5,7 @@
  */
 import { alignLines } from "../../text/align-lines.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
-import { Refusal, unlessRefused } from "../../text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { differentKey } from "../model/compare.ts";
 import type { GroupPlace } from "../model/inventory.ts";
 import { expandPattern, patternsWithout } from "../model/ranges.ts";
@@ -27,7 +27,7 @@ export function restoreToYaml(
     return proveReturn(undoRemoval(text, former, missing), missing);
   } catch (error) {
     if (!(error instanceof Refusal) || missing.every(({ rest }) => rest.length === 0)) throw error;
-    const apart = unlessRefused(() => {
+    const apart = undefinedIfRefused(() => {
       const apart = readYamlPairs(writeHostApart(former, missing));
       return proveReturn(undoRemoval(text, apart, findMissingPairs(now, apart, names)), missing);
     });

@@ -1,12 +1,12 @@
 /** Prepares a new machine for the first start of its node service, and checks its ports and DNS. */
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
-import { hostOfChange, permitChange, waitForAnswer } from "../../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../../formats/unit-properties.ts";
 import { unknownOutcomes } from "../../../remote/host/errors.ts";
-import { askHost } from "../../../remote/host/host.ts";
+import { queryHost } from "../../../remote/host/host.ts";
 import {
   type FirstStart,
   clusterDnsName,
@@ -18,17 +18,17 @@ import {
 } from "../../../cluster/master/first-start.ts";
 
 export async function prepareFirstStart(context: StepContext, name: string, first: FirstStart): Promise<void> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   await host.run(reloadUnitsCommand, { what: "reloading systemd's units", deadline: 120 });
   if (first.restartsNetworkManager) await restartNetworkManager(context, name);
-  await permitChange(context);
+  await requireChangeAllowed(context);
   const options = { what: "applying the restored settings", deadline: 600 };
   const { stdout } = await host.run(firstStartScript(first.commands), options);
   const notes = stdout.split("\n").filter((line) => line.startsWith(notePrefix));
   for (const note of notes.slice(0, first.commands.length))
     context.session.pages.found(`${name}: ${escapeControls(note.slice(notePrefix.length, 300))}`);
   await requireOpenPorts(context, name, first);
-  await permitChange(context);
+  await requireChangeAllowed(context);
 }
 
 const showNetworkManager = "systemctl show -p ActiveState -p ActiveEnterTimestampMonotonic NetworkManager.service";
@@ -37,7 +37,7 @@ const showNetworkManager = "systemctl show -p ActiveState -p ActiveEnterTimestam
 const awaitDevices = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
 
 async function restartNetworkManager(context: StepContext, name: string): Promise<void> {
-  const host = hostOfChange(context, name);
+  const host = remoteHostOf(context, name);
   const readState = async () => {
     const { stdout } = await host.ask(showNetworkManager, { what: "checking NetworkManager", deadline: 20 });
     const properties = parseUnitProperties(stdout);
@@ -58,7 +58,7 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
     await host.ask(awaitDevices, { what: "waiting for NetworkManager's devices", deadline: 45 });
     return { done: true };
   };
-  await waitForAnswer(
+  await pollUntilDone(
     context,
     `${name} answers again, and NetworkManager has restarted (check \`journalctl -u NetworkManager\` on its console)`,
     180,
@@ -77,7 +77,7 @@ const addressOf = ({ change }: StepContext, name: string): string => returningHo
 
 async function knock(context: StepContext, name: string, from: string, ports: readonly number[]): Promise<string[]> {
   const options = { what: `trying the ports of ${name}`, deadline: 60 };
-  const { stdout } = await hostOfChange(context, from).ask(knockScript(addressOf(context, name), ports), options);
+  const { stdout } = await remoteHostOf(context, from).ask(knockScript(addressOf(context, name), ports), options);
   return stdout.split("\n");
 }
 
@@ -114,7 +114,7 @@ export async function checkPortsAndDns(context: StepContext, name: string, from:
     for (const { port, use } of secondaryPorts.filter((each) => answers.includes(`${each.port} shut`)))
       context.session.pages.found(`${from} cannot reach port ${port} of ${name}: open it in the firewall, for ${use}`);
   const resolve = (host: string, tries: number) =>
-    askHost(hostOfChange(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
+    queryHost(remoteHostOf(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
       stdout.trim(),
     );
   // a cluster may have another domain, or hosts that do not use its DNS

@@ -7,11 +7,11 @@ import { type Restoration, putBackFiles } from "../../../backup/restore/apply.ts
 import { entriesToRestore } from "../../../backup/restore/compare.ts";
 import { linksList, linksScript } from "../../../backup/restore/script.ts";
 import { archivesOfMaster, packedInTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
-import { openingBy } from "../../../backup/store/open-archive.ts";
+import { decryptionOptionsFor } from "../../../backup/store/open-archive.ts";
 import { hasApiManifest, manifestPaths } from "../../../cluster/archive/master-files.ts";
 import { masterPaths } from "../../../cluster/paths.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
-import { hostOfChange } from "../../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import { afterReturn, losingMember } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
@@ -21,7 +21,7 @@ import type { RemoteHost } from "../../../remote/host/host.ts";
 
 export async function putMasterOnMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
   const { session, change } = context;
-  await unpackMaster(hostOfChange(context, step.host), step, {
+  await unpackMaster(remoteHostOf(context, step.host), step, {
     settings: change.settings,
     machine: returningHosts(change)[step.host]?.machine ?? "",
     run: session.set,
@@ -55,7 +55,7 @@ export async function unpackMaster(
       `${host.name} gets no files: its machine id is ${machineId}, not ${machine}`,
     );
   const place = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
-  await putBackFiles(host, { ...place, opening: openingBy(settings.backup.identity), differences });
+  await putBackFiles(host, { ...place, opening: decryptionOptionsFor(settings.backup.identity), differences });
   const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
   const stdin = linksList([...new Set(folders), ...entries.links], run);
   await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });

@@ -8,7 +8,7 @@ import { etcdPod, masterPaths, sdnStateFiles, staticPodManifests } from "../../.
 import { returningHosts, stayingMasters } from "../../../engine/model/change-hosts.ts";
 import { identityOf } from "../../../engine/model/identity.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
-import { afterReturn, archiveDue, lostMemberOf } from "../../../engine/model/returns.ts";
+import { afterReturn, pendingArchive, lostMemberOf } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { type HostIdentity, hostApiPort } from "../../../formats/addresses.ts";
@@ -26,7 +26,7 @@ declare module "../../../engine/model/step.ts" {
 }
 
 export function restoreSteps(host: string, world: World): Step[] {
-  const due = archiveDue(host, world);
+  const due = pendingArchive(host, world);
   if (due === undefined) return [];
   const { archive, paths, takenAt } = due;
   const excluded = sdnStateFiles.map((path) => sh`--exclude=${path.slice(1)}`).join(" ");

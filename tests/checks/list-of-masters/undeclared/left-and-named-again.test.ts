@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withRetired } from "../../../../providers/engine/model/change-edits.ts";
 import type { Change, World } from "../../../../providers/engine/model/world.ts";
-import { judgeInTexts as judge } from "../../../support/preflight.ts";
+import { preflightTexts as judge } from "../../../support/preflight.ts";
 import {
   changeWithout,
   healthyWorld,

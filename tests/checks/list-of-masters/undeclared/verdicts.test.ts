@@ -16,7 +16,7 @@ import type { Change, Planner, World } from "../../../../providers/engine/model/
 import { isReachable } from "../../../../providers/formats/facts.ts";
 import { addressesOf, asMasters } from "../../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../../support/chain-planners.ts";
-import { judgeInTexts as judge } from "../../../support/preflight.ts";
+import { preflightTexts as judge } from "../../../support/preflight.ts";
 import {
   changeWithout,
   fileFactsOf,

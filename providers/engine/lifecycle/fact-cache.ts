@@ -73,11 +73,19 @@ const ofSeveral: FactsSource = { of: "several" };
 /** Extra facts that only the cluster's API tells. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
+/** The sources that each kind of change invalidates. Facts from `several` sources are invalidated by every change. */
+const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (FactsSource["of"] | "step's host")[]> = {
+  host: ["step's host"],
+  cluster: ["cluster"],
+  "host and cluster": ["step's host", "cluster"],
+  "host, cluster and balancers": ["step's host", "cluster", "balancer"],
+  members: ["member"],
+  everything: ["member", "balancer", "inventory", "cluster"],
+};
+
 function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
-  if (changes === "everything" || of === "several") return true;
-  if (of === "cluster") return changes.includes("cluster");
-  if (of === "balancer" && changes === "host, cluster and balancers") return true;
-  return changes === "members" ? of === "member" : changes !== "cluster" && host === stepHost;
+  const sources = invalidatedSources[changes];
+  return of === "several" || sources.includes(of) || (sources.includes("step's host") && host === stepHost);
 }
 
 export class FactCache {

@@ -1,4 +1,4 @@
-/** The backups need room on the hosts and on this machine, a usable key if they are encrypted, and namespaces if they are booted. */
+/** Checks that backups can be taken: enough disk space, a usable encryption key, and Linux namespaces to boot them. */
 import { allWithRole } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { sumOf } from "../formats/collections.ts";
@@ -7,7 +7,7 @@ import { Refusal } from "../formats/text/refusal.ts";
 
 const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
-/** Asks for twice the room needed: on each host that is backed up, and here for the copies of all. */
+/** Requires twice the estimated disk space, both on each host that is backed up and on this machine for all copies. */
 export const checkBackupRoom: PreflightCheck = (world, change) => {
   const { archive, directory } = change.settings.backup;
   const needs = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {

@@ -1,4 +1,4 @@
-/** Staying hosts that are broken. Each gets one refusal; other checks keep quiet about its consequences. */
+/** Finds the broken remaining hosts. Each gets one refusal, and other checks do not report the side effects. */
 import { type ObservedMember, decideRemovals } from "../cluster/etcd/quorum.ts";
 import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
@@ -7,12 +7,12 @@ import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { isEtcdApart } from "../formats/roles.ts";
 import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** By declared name. */
+/** Each set holds declared host names. */
 export interface BrokenHosts {
   readonly silent: ReadonlySet<string>;
-  /** Hosts whose member of etcd does not answer or commits nothing, the silent ones included. */
+  /** Hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
   readonly etcd: ReadonlySet<string>;
-  /** Masters whose API is not ready; the silent ones included. */
+  /** Masters that are unreachable, or whose API is not ready. */
   readonly api: ReadonlySet<string>;
 }
 
@@ -26,7 +26,7 @@ export function brokenHosts(world: World, change: Change): BrokenHosts {
   };
 }
 
-/** The members as they would be with these repaired: what still speaks against a removal then has another cause. */
+/** Treats members whose faults are already reported as healthy, so that only other reasons to refuse are found. */
 export const asRepaired = (
   members: readonly ObservedMember[],
   isReported: (member: ObservedMember) => boolean,
@@ -36,8 +36,8 @@ export const asRepaired = (
 const memberCountRisks = ["below-three-masters", "even-members"];
 
 /**
- * Continues a sentence that says "repair it": the broken masters may be retired instead. Empty if the quorum does not
- * allow that, if etcd has hosts of its own, and before the cluster is adopted.
+ * Returns the text that follows "repair it" in a refusal and offers to retire the broken masters instead. The text is
+ * empty if the quorum does not allow that, if etcd has dedicated hosts, or if the cluster is not adopted yet.
  */
 export function orRetireInstead(world: World, change: Change, before: HostAddresses | undefined): string {
   const broken = brokenHosts(world, change);
@@ -55,7 +55,7 @@ export function orRetireInstead(world: World, change: Change, before: HostAddres
   return `, or${gone.length === 0 ? "" : ", if the machine is lost for good,"} retire ${some.join(" and ")} instead${accepted}`;
 }
 
-/** Follows a sentence that says "repair it": how to go on without a host's member. Empty where etcd has none of it. */
+/** Returns advice on how to continue without a host's etcd member. The text is empty if the host has no member. */
 export function orWithoutMember(name: string, world: World, change: Change): { text: string; risks: string[] } {
   if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
   const out = staysAs(name, change, "master")

@@ -1,4 +1,4 @@
-/** Is there room for the pods that move? Reported for masters and nodes; `dependents.ts` refuses what must not stay Pending. */
+/** Reports whether the evicted pods fit on the remaining nodes. `dependents/` refuses pods that must not stay Pending. */
 import { findDegradedApplications } from "../actions/drain/applications.ts";
 import { type ReschedulingResult, simulateRescheduling } from "../actions/drain/capacity.ts";
 import { namespacedName } from "../actions/drain/dry-run.ts";
@@ -29,7 +29,7 @@ export const checkRoom: PreflightCheck = (world, change) => {
   return { room: [roomInWords(room), ...pendingInWords(room.pending)], notes: [...degraded, ...each], routine: each };
 };
 
-/** Capacity is tight if the evicted pods need this share of what is free, or if this share of all memory is requested. */
+/** Capacity is tight if evicted pods need `ofFree` of the free resources, or if `ofMemory` of all memory is requested. */
 const tightShare = { ofFree: 0.5, ofMemory: 0.8 };
 
 function roomInWords({ moving, free, memoryShare, pending }: ReschedulingResult): string {
@@ -47,7 +47,7 @@ function roomInWords({ moving, free, memoryShare, pending }: ReschedulingResult)
   return `${asked}; ${hosts}; memory asked for: ${now ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
 }
 
-/** So many reasons stand on the page; `--diff` has every pod. */
+/** The plan shows at most this many reasons for Pending pods. `--diff` lists every pod. */
 const mostPendingReasons = 2;
 
 function pendingInWords(pending: readonly UnplacedPod[]): string[] {

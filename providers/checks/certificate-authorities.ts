@@ -1,4 +1,4 @@
-/** A certificate authority on a leaving host must reach a host that stays. */
+/** Checks that every certificate authority (CA) on a leaving host can be handed over to a remaining host. */
 import {
   type CaHolders,
   authorityLost,
@@ -17,7 +17,7 @@ import { isReachable } from "../formats/facts.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
 
-/** Without an authority no node or member can ever be added, so its loss is a risk to acknowledge. */
+/** Without the CAs no node or etcd member can ever be added, so the user must acknowledge losing one. */
 export const checkAuthorities: PreflightCheck = (world, whole) => {
   const judgements = (["openshift", "etcd"] as const).map((name) => {
     const change = changeForAuthority(whole, name);
@@ -34,10 +34,10 @@ export const checkAuthorities: PreflightCheck = (world, whole) => {
   return { refusals, notes, left };
 };
 
-/** Nobody has it any more, and a host that might have had it cannot be asked. */
+/** Refuses the change if no reachable host has the CA, and an unreachable leaving host may have had it. */
 function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: CaHolders): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
-  // the first of [etcd] has it, and is to come back
+  // The CA is on the first host of the [etcd] group, which is only down temporarily.
   if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
   const { what } = caDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;

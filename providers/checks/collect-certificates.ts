@@ -14,15 +14,15 @@ export const expiryWarningDays = 90;
 const concurrentHosts = 20;
 
 export interface ExpiringCertificate extends StoredCertificate {
-  /** Absent for a Secret. */
+  /** Undefined if the certificate is stored in a Secret. */
   readonly host?: string;
 }
 
 export interface CertificateReport {
-  /** Those that have expired too; the earliest first. */
+  /** Includes certificates that have already expired. Sorted by expiry date, earliest first. */
   readonly expiring: readonly ExpiringCertificate[];
   readonly requests: readonly PendingRequest[];
-  /** What could not be checked, and why. */
+  /** One line for each source that could not be checked, with the reason. */
   readonly unchecked: readonly string[];
 }
 
@@ -32,14 +32,14 @@ async function listCertificatesOf(
   world: World,
 ): Promise<CertificateList | Unknown> {
   const facts = world.hosts[host.name] ?? world.nodes[host.name];
-  // a second attempt would cost another time-out
+  // Connecting to an unreachable host again would only cause another timeout.
   if (facts !== undefined && "unreachable" in facts) return { unknown: facts.unreachable };
   const config = ifReachable(world.hosts[host.name])?.files.masterConfig;
   const more = config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text)).certificates;
   return session.driver.probes.hostCertificates(host, more);
 }
 
-/** Never throws. */
+/** Never throws: failed queries are listed in `unchecked`. */
 export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {
   const { probes, clock } = session.driver;
   const { masters, etcd, nodes } = session.settings;

@@ -31,7 +31,7 @@ export const checkDegradedMasters: PreflightCheck = (world, change) => {
   };
 };
 
-/** Without controllers, evicted pods are not replaced. Repairs of etcd and returns are never held up by this. */
+/** Without controllers, evicted pods are not replaced. This check never blocks an etcd repair or a master's return. */
 function judgeRemainingControllers(
   all: readonly MasterFault[],
   world: World,
@@ -43,12 +43,12 @@ function judgeRemainingControllers(
   if (masters.length === 0 || faults.length < masters.length) return {};
   const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
   const refusals = [new Refusal("no-controllers", text)];
-  // controllers exit when their API restarts, and the kubelet starts them again
+  // Controllers exit when their API restarts, and the kubelet then starts them again.
   const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
   return mayStart ? { passing: refusals } : { refusals };
 }
 
-/** A cluster whose masters are all unschedulable is set up that way, and needs no advice. */
+/** If all masters are unschedulable, that is intentional, so no advice is given. */
 export const checkCordonedMasters: PreflightCheck = (world, change) => {
   const cordoned = cordonedMasters(world, change);
   if (cordoned.length === stayingMasters(change).length) return {};

@@ -1,4 +1,4 @@
-/** Credentials are destroyed only on the very machine that left, once it is out of the cluster and switched off. */
+/** Credentials may be destroyed only on the retired machine itself, after it has left the cluster and been stopped. */
 import type { RetiredAs } from "../cluster/credentials/table.ts";
 import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
@@ -13,20 +13,20 @@ import { escapeControls } from "../formats/text/quote.ts";
 export interface DestructionFacts {
   readonly world: World;
   readonly change: Change;
-  /** Who the hosts were at the last `up`. */
+  /** The hosts' identities at the last `up`. */
   readonly known: RememberedHosts;
-  /** Machine id of the computer that this runs on; empty where it has none. */
+  /** The machine id of the computer that runs this program, or empty if it has none. */
   readonly here: string;
 }
 
-/** @returns why not; undefined: it may be done */
+/** Returns the reason why the host's credentials must not be destroyed, or undefined if they may be. */
 export function objectionToDestroying(name: string, judged: DestructionFacts): string | undefined {
   const facts = judged.world.hosts[name];
   if (!isReachable(facts)) return `it could not be asked (${facts?.unreachable ?? "it was not looked at"})`;
   return ofMachine(name, facts, judged) ?? ofCluster(name, judged) ?? ofHost(facts) ?? ofBalancer(name, judged);
 }
 
-/** A haproxy that stays on the host may use the master's certificates, and could not be reloaded without them. */
+/** A haproxy that keeps running on the host may use the master's certificates, and could not reload without them. */
 function ofBalancer(name: string, { world }: DestructionFacts): string | undefined {
   const facts = world.balancers[name];
   if (facts === undefined) return undefined;
@@ -35,7 +35,7 @@ function ofBalancer(name: string, { world }: DestructionFacts): string | undefin
   return file && `its haproxy uses files in /etc/origin or ${masterPaths.etcdFolder}, according to ${file.path}`;
 }
 
-/** It is the one that left, and no other that is in use. */
+/** The machine must be the one that was retired, and not another machine that is in use. */
 function ofMachine(
   name: string,
   { identity }: MasterFacts,
@@ -64,7 +64,7 @@ function ofMachine(
     : `${twin[0]} has the same machine id, so nobody can tell which of the two answers`;
 }
 
-/** A cluster that cannot be asked is an objection too. */
+/** The host must have left the cluster. If the cluster cannot be queried, nothing is destroyed. */
 function ofCluster(name: string, { world, change }: DestructionFacts): string | undefined {
   const { cluster } = world;
   const view = stayingEtcd(world, change);

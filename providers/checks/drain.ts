@@ -1,4 +1,4 @@
-/** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet. */
+/** Checks what would block a drain or be lost in it: bare pods, local data, PDBs, Jobs and a stopped kubelet. */
 import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
   budgetInWords,
@@ -21,15 +21,15 @@ import { isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 
-/** A host that is gone is not drained, but its bare pods are lost all the same. */
+/** A host that is gone is not drained, but its bare pods are still lost. */
 export const checkDrains: PreflightCheck = (world, change) => {
-  // a blocked node does not hold up the drains of the others
+  // A blocked node does not prevent the other nodes from being drained.
   const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
   const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const moves = pods.filter(isEvictable);
     const risks = { refusals: refuseRiskyPods(name, moves, change.settings.acknowledge), passing: [], notes: [] };
-    // such a host is refused already; its risks belong in the same `acknowledge` line as `host-gone`
+    // Another check refuses this host. Report its risks now, so that they can be acknowledged with `host-gone`.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [risks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletes = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
@@ -76,7 +76,7 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
   return refusals;
 }
 
-/** Rehearses the drain. A budget's refusal may pass, once its pods have become ready. */
+/** Simulates the drain. A refusal caused by a PDB is temporary, because it may clear when the pods become ready. */
 function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${drainInWords(pods, podsToMove(name, world))}`;
@@ -122,7 +122,7 @@ function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, c
   return judgement;
 }
 
-/** `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; it leaves …`. */
+/** Example output: `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; …`. */
 function drainInWords(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
   const named = (some: readonly PodFacts[]) => (some.length === 0 ? "" : ` (${firstFew(some.map(namespacedName))})`);
   const ended = pods.filter(isFinished);
@@ -146,13 +146,13 @@ function budgetRemedy({ healthy, expected }: { healthy: number; expected: number
   return healthy < expected ? `repair the pods that are not healthy, or ${room}` : room;
 }
 
-/** What an earlier run has left behind, if it has. */
+/** Describes the state of a host that is already cordoned or out of a pool, for example after an earlier run. */
 const leftByEarlierRun = (name: string, world: World, change: Change): string =>
   isCordonedOrOutOfPool(name, world, change)
     ? `. Until then ${name} stays as it is: ${nodeStandingInWords(nodeStanding(world, change, name))}`
     : "";
 
-/** Only a running node service ends static pods and reports evictions: without it the run would stop half-way. */
+/** Without a running node service, static pods do not stop and evictions do not finish, so the run would fail halfway. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
   refusals: leavingHostNames(change).flatMap((name) => {
     const facts = world.hosts[name];

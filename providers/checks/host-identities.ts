@@ -1,4 +1,4 @@
-/** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
+/** Tracks the identity of each host (machine id, etcd member id and Node) from one `up` to the next. */
 import {
   type Identity,
   type Ledger,
@@ -29,17 +29,17 @@ import { mapValues } from "../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** The risks that accept a host whose machine or member has changed. */
+/** The risks to acknowledge when a host's machine or etcd member has changed. */
 export const changedRisk = { machine: "machine-changed", member: "member-changed" } as const;
 export type IdentityKind = keyof typeof changedRisk;
 
-/** The acknowledgement that accepts whatever is there now. */
+/** Returns the acknowledgement without an id, which accepts any new identity of the host. */
 export const changedRiskOf = (what: IdentityKind, name: string): string => `${changedRisk[what]}:${name}`;
 
 /**
- * Is a host's new identity accepted? The risk's plain name accepts one change, and is spent by the next `up`. Followed
- * by the start of an id, it accepts that id only, for good.
- * @param spent what was acknowledged at the last `up`
+ * Checks whether a host's new identity is acknowledged. An acknowledgement without an id accepts one change, and the
+ * next `up` uses it up. One that ends with an id prefix accepts only that id, and stays valid.
+ * @param spent the risks that were already acknowledged at the last `up`
  */
 export function isChangeAccepted(
   { settings }: Change,
@@ -53,7 +53,7 @@ export function isChangeAccepted(
   );
 }
 
-/** The id of the machine that answers for a host, if that very one is acknowledged. */
+/** Returns the host's current machine id if the user has acknowledged that specific id. */
 export function confirmedMachine(name: string, { hosts }: World, { settings }: Change): string | undefined {
   const id = ifReachable(hosts[name])?.identity.machineId ?? "";
   return acknowledgedMachines(name, settings).some((start) => id.startsWith(start)) ? id : undefined;
@@ -64,7 +64,7 @@ export const undeclaredBalancers = (world: World, change: Change, known: Remembe
   ...new Set([...undeclaredBalancerHosts(world, change, known), ...deletedSharedBalancers(change)]),
 ];
 
-/** Those that are known only as load balancers; a renamed one is known by its machine id. */
+/** Considers only hosts that were load balancers and nothing else. A renamed host is recognized by its machine id. */
 function undeclaredBalancerHosts(world: World, change: Change, known: RememberedHosts): string[] {
   const { settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
@@ -78,13 +78,13 @@ function undeclaredBalancerHosts(world: World, change: Change, known: Remembered
         returningHosts(change),
         settings.loadBalancers,
       ].some((hosts) => name in hosts) &&
-      // a master had a member
+      // A stored etcd member id shows that the host was not just a load balancer.
       known[name]?.member === undefined &&
       !machines.has(known[name]?.machine),
   );
 }
 
-/** Keeps the fields that are well-formed, so that a host's answer cannot make the state unreadable. */
+/** Keeps only the well-formed fields, so that bad output from a host cannot make the state unreadable. */
 const validIdentity = (fields: Identity): Identity =>
   mapValues(identitySchema.shape, (schema, key) => schema.safeParse(fields[key as keyof Identity]).data);
 
@@ -109,18 +109,17 @@ export function currentIdentities(world: World, change: Change): RememberedHosts
   );
 }
 
-/** What the state has of the last `up`. */
 export interface LastUp {
   readonly known: RememberedHosts;
-  /** Its masters; undefined when the cluster is adopted. */
+  /** The masters at the last `up`. Undefined in the first run, which adopts the cluster. */
   readonly before?: HostAddresses | undefined;
-  /** What was acknowledged then. */
+  /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
 }
 
 /**
- * The identities for the state: the first ones seen, until others are acknowledged; only a Node may change freely.
- * Unreachable and retired hosts are kept; a master that is declared again starts anew.
+ * Returns the identities to store. A machine or member id is kept until a new one is acknowledged, but a Node may
+ * change freely. Unreachable and retired hosts keep their identity. A master that is declared again gets a new one.
  */
 export function identitiesToKeep(
   world: World,
@@ -134,7 +133,7 @@ export function identitiesToKeep(
   );
   const names = Object.keys({ ...known, ...current }).filter((name) => !gone.includes(name));
   const kept = names.map((name): [string, Identity] => {
-    // the member and the Node of an arriving host may still be replaced, and are bound after the operation
+    // A returning or rejoining host may still get a new member and Node, so their ids are stored afterwards.
     const isArriving = name in returningHosts(change) || rejoiningMasters(change).includes(name);
     const is = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
     const was = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
@@ -149,7 +148,7 @@ export function identitiesToKeep(
   return Object.fromEntries(kept);
 }
 
-/** A master whose replacement is given up is the machine that its Node reports, which may be the old or the new one. */
+/** If a machine replacement was abandoned, uses the machine id that the Node reports, which may be the old or new one. */
 export function identityOfRetiring(name: string, ledger: Ledger, { cluster }: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
   if (!isReturn(master) || !isUnfinished(master) || master.source !== "archive") return identity;
@@ -158,8 +157,8 @@ export function identityOfRetiring(name: string, ledger: Ledger, { cluster }: Wo
 }
 
 /**
- * The identities without what the decided operations replace. A member that joins again has a new id, a master that
- * comes back a new Node too, and a host of etcd that is declared again may be another machine.
+ * Returns the stored identities without the ids that the decided operations will change. A rejoining member gets a new
+ * id, a returning master also gets a new Node, and an etcd host that is declared again may be another machine.
  */
 export const releaseIdentities = (
   before: Ledger,
@@ -178,6 +177,6 @@ export const releaseIdentities = (
     return wasOut && name in settings.etcd.hosts ? undefined : identity;
   });
 
-/** A master that the last `up` did not have: what is known under its name is of one that left. */
+/** Checks whether a master was added since the last `up`. Anything stored under its name belongs to a retired master. */
 export const isNewMaster = (name: string, change: Change, before: HostAddresses | undefined): boolean =>
   before !== undefined && staysAs(name, change, "master") && !(name in before);

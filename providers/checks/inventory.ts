@@ -1,7 +1,4 @@
-/**
- * The inventory must be understood and list every master that is adopted with the cluster or for another. All else
- * gives notes.
- */
+/** Checks that the inventory can be parsed and lists the masters being adopted. Other findings are only notes. */
 import { editedInventory, leavesAsNode, varsOfLeaving } from "../actions/inventory/leaving.ts";
 import { hostPatterns, linesNaming } from "../cluster/host/patterns.ts";
 import { type InventoryFacts, inventoryPlace } from "../cluster/inventory/facts.ts";
@@ -56,7 +53,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
   const ofAnsible = ansibleNotes(world).map(there);
   const hidden = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
-  // where they may hide a host, its refusal or note names the unread files too
+  // If unread files may hide a host, the refusal or note about that host also lists them.
   const routine = [
     ...unread.map(there),
     ...(world.ansible !== undefined && "agrees" in world.ansible ? ofAnsible : []),
@@ -71,14 +68,14 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     ].map(there),
     ...ofAnsible,
   ];
-  // a master is not retired for one that no playbook would know
+  // Do not retire a master in favor of a new master that the playbooks would not know.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
   const told = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
   return { refusals: missing.filter(isRefused), notes: [...told, ...notes], routine };
 };
 
-/** What lies beside the inventory and bears on the change. */
+/** Yields notes about the inventory's files, scripts and variables that are relevant to the change. */
 function* notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unseen = [], through } = inventory;
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => varsOfLeaving(inventory, change)) ?? []);
@@ -111,16 +108,16 @@ function* notesBesideInventory(inventory: InventoryFacts, world: World, change: 
   );
 }
 
-/** So many notes of one kind are told one by one. */
+/** Further notes of the same kind are only counted. */
 const mostNotesOfKind = 10;
 
-/** @param others what the notes say that are only counted; they are at least two */
+/** `others` describes the omitted notes. At least two are omitted, so it must be in the plural. */
 const firstNotes = (notes: readonly string[], others: string): readonly string[] =>
   notes.length <= mostNotesOfKind + 1
     ? notes
     : [...notes.slice(0, mostNotesOfKind), `${notes.length - mostNotesOfKind} more ${others}`];
 
-/** Backups and the like that bring hosts back with the next playbook. */
+/** Warns about backups and other stray files from which the next playbook would read retired hosts again. */
 function strayNotes(inventory: InventoryFacts): string[] {
   const strays = straysWithHosts(inventory);
   if (strays.length === 0) return [];
@@ -131,7 +128,7 @@ function strayNotes(inventory: InventoryFacts): string[] {
   ];
 }
 
-/** What the edit leaves to a person: variables that name a host that leaves, and groups that it was the last of. */
+/** Lists what needs a manual review after the edit: variables that mention a leaving host, and groups left empty. */
 function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change): string[] {
   const { groups } = inventory.texts.read().resolved;
   const { after } = editedInventory(inventory, world, change);
@@ -156,14 +153,14 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
   ];
 }
 
-/** Rules out the names and IPv4 addresses that a text lacks, so that it is not searched once for each host. */
+/** Returns a quick test of whether the text may contain a name or IPv4 address, to avoid a full search for every host. */
 function wordFilter(text: string): (word: string) => boolean {
   const unescaped = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
   const words = new Set(unescaped.match(/[\w.-]+/g)?.map(canonicalAddress));
   return (word) => !/^[\w.-]*\w$/.test(word) || words.has(canonicalAddress(word));
 }
 
-/** A leaving host that the inventory has under no name may be hidden behind a template or in an unread file. */
+/** A leaving host that is not found in the inventory may be hidden behind a template or in a file that was not read. */
 function hiddenHostNotes(all: Inventories, world: World, change: Change, before: HostAddresses): string[] {
   const hidden = [
     ...leavingMasters(change).filter((name) => name in before),
@@ -176,7 +173,7 @@ function hiddenHostNotes(all: Inventories, world: World, change: Change, before:
   const template = `the ansible_host of ${truncatedList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
   const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)];
   if (reasons.length > 0) return reasons.map((why) => note(hidden, why));
-  // the inventory is edited after the Node is deleted, so an earlier run may have taken out one that has none
+  // The inventory is edited after the Node is deleted, so an earlier run may have removed a host that has no Node.
   const registered = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
   const nodes = hidden.filter((name) => leavesAsNode(name, change) && registered.has(name));
   const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";

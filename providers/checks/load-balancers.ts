@@ -1,4 +1,4 @@
-/** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
+/** Checks that each load balancer works, and keeps at least one server in service during the whole change. */
 import { withAdoptedServers } from "../actions/pools/adopted-servers.ts";
 import { dispensableSections } from "../actions/pools/emptied-pools.ts";
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
@@ -32,7 +32,7 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
   return mergeCheckResults([...judgements, ...shared, { notes: commandPoolNotes(change) }]);
 };
 
-/** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */
+/** A `command` load balancer must be given the APIs' real port. A wrong port would take all masters out of service. */
 export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
   const ports = new Set(stayingMasters(change).flatMap((name) => ifReachable(hosts[name])?.apiPort ?? []));
   const refusals = Object.entries(change.settings.loadBalancers).flatMap(([name, entry]) => {
@@ -47,7 +47,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
   return { refusals };
 };
 
-/** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
+/** MasterConfig takes a restarting master out of every haproxy pool, but cannot do that with other load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
   hasNoOperations(change) || hasOperation(change, "return")
     ? []
@@ -58,7 +58,7 @@ const commandPoolNotes = (change: Change): string[] =>
             `${name}: its own health check must notice when a staying master's API restarts (openshift-masters cannot take a server out of it for that time)`,
         );
 
-/** @param broken masters whose API is not ready: that a pool has them DOWN follows from that */
+/** `broken` lists the masters whose API is not ready. Their DOWN servers are a side effect and are not reported. */
 function judgeLoadBalancer(
   name: string,
   facts: BalancerFacts,
@@ -119,7 +119,7 @@ function judgeLoadBalancer(
   return { refusals, passing, notes };
 }
 
-/** Names what haproxy binds, unless that is plainly the place that was asked. */
+/** Describes why the API does not respond. It lists haproxy's bind addresses, unless they clearly match the probe. */
 function silenceInWords(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
   const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
   const isElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
@@ -142,7 +142,7 @@ function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): strin
   return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${proof}`];
 }
 
-/** A reload forgets what haproxy was told at run time; what the files disable stays out. */
+/** A reload puts servers that were disabled at runtime back into service, unless the file also marks them `disabled`. */
 const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entries: readonly FileEntry[]): string[] =>
   entries
     .filter((entry) => !entry.disabled && isMaintained(stats, entry))
@@ -151,9 +151,9 @@ const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entr
         `${name}: ${entry.server} of ${entry.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${entry.file} if it is to stay out`,
     );
 
-/** Warns where a reload cannot be proved by statistics, or may drop connections. */
+/** Warns if a reload cannot be verified through haproxy's statistics, or may drop connections. */
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
-  // measured with 2.6; that older workers do it without `expose-fd listeners` could not be shown
+  // Workers keep the sockets without `expose-fd listeners` in haproxy 2.6 (measured). Older versions are unconfirmed.
   const says = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
   const works = facts.workers || says(/^\s*master-worker\b/m);
   const byWorkers = works && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
@@ -166,7 +166,7 @@ function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
     yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${works ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
 }
 
-/** Pools that one staying master serves alone, once the others are out: a restart of its API silences them. */
+/** A pool that only one remaining master would serve. The pool is down while that master's API restarts. */
 interface LoneServer {
   readonly balancer: string;
   readonly name: string;
@@ -175,7 +175,7 @@ interface LoneServer {
 }
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
-  // the only master cannot leave its pools at all; the check of the quorum notes that
+  // A single master cannot be taken out of its pools at all. The quorum check adds a note about that.
   if (
     hasNoOperations(change) ||
     hasOperation(change, "return") ||
@@ -194,7 +194,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
   });
 }
 
-/** A pool that has only leaving hosts, and that `lone-server` may give up. */
+/** A pool that has only leaving hosts. It may be left empty if `lone-server` is acknowledged. */
 interface DispensablePool {
   readonly balancer: string;
   readonly section: string;
@@ -215,7 +215,7 @@ export const dispensablePools = (world: World, change: Change): DispensablePool[
     }));
   });
 
-/** The change with all lone servers accepted, so that other checks find what else stands against it. */
+/** Returns the change with all `lone-server` risks acknowledged, so that other checks can find further problems. */
 export const acceptingLoneServers = (world: World, change: Change): Change => ({
   ...change,
   settings: {
@@ -227,7 +227,7 @@ export const acceptingLoneServers = (world: World, change: Change): Change => ({
   },
 });
 
-/** Judged before anything changes: found at the restart, it would stop every run after the etcd member is gone. */
+/** This is checked before any change. If it were found at the restart, every run would fail after the member's removal. */
 export const checkLoneServers: PreflightCheck = (world, change) => {
   const servers = loneServersIn(world, change);
   const isAccepted = ({ risk }: { readonly risk: string }) => change.settings.acknowledge.includes(risk);
@@ -248,7 +248,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
   };
 };
 
-/** Reports all pools at once: a plan stops at the first, and its `acknowledge` line would lack the others. */
+/** Reports all pools at once. A planner stops at the first pool, so its `acknowledge` line would miss the others. */
 export function judgeDispensablePools(pools: readonly DispensablePool[], change: Change): PreflightResult {
   return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, some]) => {

@@ -1,4 +1,4 @@
-/** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease and postponed restarts. */
+/** Checks that only add notes: about hosts that are gone, the controllers' lease, and postponed restarts. */
 import { findCaHolders } from "../actions/ca-holders.ts";
 import { describeRemainingLeader, leaseHolders } from "../cluster/api/leases.ts";
 import type { CaName } from "../cluster/archive/archived-ca.ts";
@@ -20,7 +20,7 @@ import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
+/** For each host that is gone, reports which steps are skipped and what to do if the machine comes back. */
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
   notes: retiringHosts(change)
     .filter((name) => isAcknowledgedGone(name, world, change))
@@ -58,7 +58,7 @@ function skippedHandOver(world: World, change: Change, name: string): string {
   return `handing over the certificate authorities it holds (${taken.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
 }
 
-/** Who holds the controllers' lease; when that one leaves, another must hold it before the next step. */
+/** Reports which master holds the controllers' lease. If it leaves, another must take the lease before the next step. */
 export const checkControllersLease: PreflightCheck = (world, change) => {
   if (leavingMasters(change).length === 0) return {};
   const { cluster } = world;
@@ -82,7 +82,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   return { notes: [note], routine: [note] };
 };
 
-/** With `restart: later` the APIs keep the old list of etcd's members: harmless while no etcd answers there. */
+/** With `restart: later`, the APIs keep the old etcd endpoints. That is harmless as long as no etcd runs at them. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const later = mastersRestartedAfterReturn(world, change);
   if (later.length > 0)

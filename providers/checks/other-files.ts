@@ -1,4 +1,4 @@
-/** Every edit of a file is tried beforehand, on masters and on nodes. */
+/** Checks that all planned file edits are possible, and reports the nodes and lines that will not be edited. */
 import { etcdConfReader } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
@@ -25,7 +25,7 @@ export const checkNodes: PreflightCheck = (world) => ({
   ),
 });
 
-/** Flannel is edited on declared hosts only. */
+/** The flannel configuration is only edited on declared hosts, so undeclared Nodes are reported. */
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const steps = undefinedIfRefused(() => change.planners.flannel(world, change)) ?? [];
   const gone = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
@@ -47,9 +47,7 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   };
 };
 
-/**
- * Notes in etcd.conf that lack their `#`, where a shell reads it. Their text is not shown, since it may hold a secret.
- */
+/** Reports comments in etcd.conf that lack a `#`, if a shell reads the file. The text may be secret, so it is not shown. */
 export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
   const places = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const facts = ifReachable(hosts[host]);
@@ -68,10 +66,10 @@ export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
   };
 };
 
-/** Every edit is tried now, on what the hosts hold: what cannot be edited is refused before anything is touched. */
+/** Tries every edit in memory on the hosts' current files, so that a failing edit is refused before anything changes. */
 export const checkEdits: PreflightCheck = (world, change) => {
   const accepting = acceptingLoneServers(world, change);
-  // other checks report silent hosts, the quorum, and pools of one server
+  // Other checks report unreachable hosts, quorum problems, and pools with a single server.
   return {
     refusals: clusterPlans(change)
       .flatMap((plan) => catchRefusals(() => plan(world, accepting)))

@@ -1,4 +1,4 @@
-/** A haproxy on a master or a node: it must be told apart from the host's other services. */
+/** Checks that a haproxy running on a master or a node can be distinguished from the host's other services. */
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
 import { portOfApi } from "../cluster/haproxy/probe.ts";
 import { allWithRole, returningMasters } from "../engine/model/change-hosts.ts";
@@ -34,7 +34,7 @@ export function judgeSharedBalancer(name: string, world: World, change: Change):
   };
 }
 
-/** The probes find a master's API by its port, at whatever address. */
+/** The probes find a master's API by its port alone, so haproxy must not use the same port on any address. */
 function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): string[] {
   const identity = identityOf(name, change);
   const port = hostApiPort(identity);
@@ -49,7 +49,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
 
 const isLoopback = ({ machine }: ServerLine): boolean => /^(?:127\.|::1$|localhost(?:\.|$))/i.test(machine);
 
-/** Loopback lines for the API, or in a pool with other hosts. A local service in a pool of its own is not the cluster's. */
+/** Finds loopback servers that use the API's port or share a pool with other hosts. Other local services are ignored. */
 function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined): ServerLine[] {
   const servers = undefinedIfRefused(() => config.servers) ?? [];
   return servers.filter(isLoopback).filter(({ section, address }) => {

@@ -1,6 +1,6 @@
 /**
- * Which operations may share a run. Removals always may, and every arrival can be turned into a removal by a line of
- * the configuration. So there is always an order that leads out, also for a lost machine and a begun retirement.
+ * Decides which operations may run together. Removals always may, and editing a host's line turns any return or rejoin
+ * into a removal. So some order of runs always works, even with a lost machine or an unfinished retirement.
  */
 import { isEmptyMachine } from "../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../engine/ledger/decision.ts";
@@ -29,9 +29,9 @@ import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
 /**
- * - `reversal`: a half-retired master is put back
- * - `completion`: a master that works is added to the lists and pools that lack it
- * - `late rejoin`: the member is added already
+ * - `reversal`: a half-retired master is put back into service
+ * - `completion`: a working master is added to the lists and pools that lack it
+ * - `late rejoin`: a rejoin whose etcd member has already been added
  */
 type Kind = "retirement" | "member removal" | "node retirement" | Arrival;
 type Arrival = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
@@ -46,23 +46,23 @@ type Conflict = readonly [
   unless?: (arrival: Participant, situation: DecisionInput) => boolean,
 ];
 
-/** The pairs that need two runs. All others may share one. */
+/** The combinations of operations that need separate runs. All others may run together. */
 const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
   [returns, ["retirement", "member removal", ...rejoins, "completion"], "return-not-alone"],
-  // a returning master is added to the lists of the remaining masters only; a lost one is still in all lists
+  // A returning master is added only to the lists of the remaining masters. A lost master is still in all lists.
   [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoins, ["retirement", "member removal"], "join-not-alone"],
   [[...returns, ...rejoins], ["node retirement"], "node-not-alone"],
 ];
 
-/** Some commands name them all, and a command line has 128 KiB. */
+/** Some commands include the name of every leaving node, and a command line is limited to 128 KiB. */
 const mostLeavingNodes = 100;
 
 interface Participant extends ListedOperation {
   readonly kind: Kind;
-  /** Undoing the edit of its line postpones it, and the cluster stays as it is. */
+  /** The operation has not started, so the user can postpone it by reverting the configuration change. */
   readonly isNew: boolean;
 }
 
@@ -72,7 +72,7 @@ export interface SharedRun {
   readonly left: readonly string[];
 }
 
-/** @param presentNodes the leaving nodes that still have their Nodes; the others only leave files */
+/** `presentNodes` lists the leaving nodes whose Node objects still exist. The others are only removed from files. */
 export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes: readonly string[]): SharedRun {
   const present = new Set(presentNodes);
   const all = listOperations(decided)
@@ -87,7 +87,7 @@ export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes
     const followsReturn = hasReturn && operation.followUp === true;
     if (kind !== "completion" || !(hasOthers || followsReturn)) continue;
     const isDue = !isReturn(operation) || isMissingFromLists(name, situation) || isDisabledInPools(name, situation);
-    // the master works, so its lists can wait for what is more urgent
+    // The master already works, so adding it to the lists can wait for more urgent operations.
     const waits = hasKind("replacement") || followsReturn;
     if (!isDue) updates.set(operation.id, settleOperation(operation, situation));
     else if (waits) updates.set(operation.id, { state: "waiting" });
@@ -108,7 +108,7 @@ export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes
   };
 }
 
-/** A master returns without a member, and its retirement has not removed it from the APIs' lists of members. */
+/** Checks whether a master returns without an etcd member while the APIs still list it as one. */
 const staysListedAsMember = ({ name, operation }: Participant, situation: DecisionInput): boolean =>
   isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, situation);
 
@@ -130,7 +130,7 @@ function asParticipant(listed: ListedOperation, situation: DecisionInput): Parti
   const kind = kindOf(listed, situation);
   const before = situation.ledger.hosts[name]?.operations?.[role];
   const interrupts = before?.state === "open" || before?.id === operation.id;
-  // without a state, the retirements are those that another state began
+  // In a first run, any retirement was begun with another state, so it is not new.
   const isNew = !interrupts && !situation.isFirstRun && operation.listsOnly !== true;
   const facts = situation.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isEmptyMachine(facts));
@@ -168,7 +168,7 @@ const namesOf = (some: readonly Participant[]): string =>
 const describe = (some: readonly Participant[]): string =>
   [...groupBy(some, ({ kind }) => titles[kind])].map(([title, same]) => `${title} of ${namesOf(same)}`).join(" and ");
 
-/** Only the first conflict is reported, since its way out may resolve the others. */
+/** Only the first conflict is reported, because resolving it may resolve the others too. */
 function refuseConflict(all: readonly Participant[], situation: DecisionInput): Refusal[] {
   for (const [kinds, otherKinds, code, unless] of conflicts) {
     const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, situation) !== true);
@@ -190,7 +190,7 @@ function wayOut(
   if (postponed !== undefined)
     return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
   const lost = arrivals.filter(({ kind }) => kind === "replacement");
-  // without a state, an undeclared master is only retired if it does not answer
+  // In a first run, an undeclared master is retired only if it is unreachable.
   const turnOff = isFirstRun ? "power it off, " : "";
   const warnings = isFirstRun ? lost.map(({ name }) => balancerWarning(name, change)).join("") : "";
   if (lost.length > 0)

@@ -1,4 +1,4 @@
-/** What still names the leaving hosts: refused if a kubelet, controller or our `oc` depends on it, else a note. */
+/** Reports references to the leaving hosts, and refuses those that a kubelet, the controllers or `oc` depend on. */
 import type { Asker, Finding } from "../cluster/leftovers/finding.ts";
 import { leavingHostNames } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
@@ -12,7 +12,7 @@ import { Refusal } from "../formats/text/refusal.ts";
 import { isLeftToPeople, leftoverFindings } from "./leftovers/findings.ts";
 import { findingsInWords, unsearchedPlaces } from "./leftovers/format.ts";
 
-/** In the order of mending. Each of them would stop the run half-way, or turn a Node NotReady. */
+/** Listed in the order in which to fix them. Each would stop the run halfway, or make a Node NotReady. */
 const harmByAsker: Readonly<Record<Asker, { readonly code: RefusalCode; readonly what: string }>> = {
   oc: {
     code: "oc-asks-leaving",
@@ -33,14 +33,14 @@ const refuseAskers = (all: readonly Finding[]): Refusal[] =>
     ).map((places) => new Refusal(code, `${what}: ${places}`, { about: places })),
   );
 
-/** `oc` leads to a master that is off, so the cluster cannot be asked; any other refusal would follow from that. */
+/** Refuses if the cluster cannot be queried because `oc` points to a leaving master. Other refusals are side effects. */
 export function refuseAskingInVain(world: World, change: Change): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
   const all = leftoverFindings(world, change);
   return all.some(({ asks }) => asks === "oc") ? refuseAskers(all) : [];
 }
 
-/** A stale mention must not block a retirement, but a client that asks only the leaving master would lose the API. */
+/** A stale reference must not block a retirement, but a client that uses only the leaving master would lose the API. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || noHostLeaves(change)) return {};
   const all = leftoverFindings(world, change);
@@ -63,7 +63,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   };
 };
 
-/** Where nobody but the administrator takes the names out: `/etc/hosts names it on 6 hosts (line 8)`. */
+/** Lists the references to remove manually, such as `/etc/hosts names master-3 on 6 hosts (line 8)`. */
 function placesLeft(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome, isHarmless }) => isLeftToPeople(outcome) && !isHarmless);
   return [...groupBy(left, ({ what }) => what)].map(([what, some]) => {
@@ -88,7 +88,7 @@ function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
   return fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`];
 }
 
-/** One sentence for each place, however many leaving hosts it refers to. */
+/** Returns one sentence for each place, even if it refers to several leaving hosts. */
 function describeRemaining(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
   const names = [...new Set(left.map(({ leaving }) => leaving))];

@@ -17,7 +17,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findDependents, hostsToCheck } from "./dependents.ts";
 
-/** The hosts whose retirement an earlier run has accepted. */
+/** Returns the hosts whose retirement an earlier run accepted but did not finish. */
 export const resumedRetirements = (stored: Ledger): string[] =>
   listOperations(stored).flatMap(({ name, operation }) =>
     operation.direction === "out" && isUnfinished(operation) ? [name] : [],
@@ -28,8 +28,8 @@ export const checkDependents = (world: World, change: Change, resumed: readonly 
 
 /**
  * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
- * begun, earlier findings are kept: an evicted pod no longer shows the data that it has left behind.
- * @param change with the leaving nodes among its leaving hosts
+ * begun, earlier findings are kept, because the data of an evicted pod can no longer be found through that pod.
+ * @param change must list the leaving nodes among its leaving hosts
  */
 export function withRecordedDependents(
   ledger: Ledger,
@@ -57,7 +57,7 @@ function judgeHost(name: string, world: World, change: Change, isResumed: boolea
   const { found, unchecked } = findDependents(name, world, change);
   const isGone = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
-  // a node can wait half-drained, and the drain itself would take the last router down
+  // A half-drained node can wait safely, and finishing its drain would stop the last router.
   const stopsBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
@@ -76,7 +76,7 @@ function judgeHost(name: string, world: World, change: Change, isResumed: boolea
   };
 }
 
-/** @param subject with the risk, it identifies the refusal: a router that runs on several leaving hosts gets only one */
+/** Refusals with the same risk and `subject` are shown once, so a router on several leaving hosts gets only one. */
 const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss): Refusal =>
   new Refusal(code, escapeControls(`${text}. First ${remedy}, or acknowledge \`${risk}\``), {
     about: `${risk} ${subject}`,
@@ -84,8 +84,8 @@ const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss)
   });
 
 /**
- * For a master it takes two signs. An accepted run may have failed before it changed anything, and a cordon or stopped
- * controllers alone may be an administrator's doing.
+ * For a master, two of three signs are required. An accepted run may have failed before it changed anything, and an
+ * administrator may have cordoned the Node or stopped the controllers for another reason.
  */
 function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
   const facts = ifReachable(world.hosts[name]);

@@ -4,7 +4,7 @@ import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { ifKnown } from "../../formats/facts.ts";
 import { hostsToCheck } from "./dependents.ts";
 
-/** `world.storage`, and `world.room` even if no pod is evicted: any pod may mount a volume from a leaving host. */
+/** Collects `world.storage`. Pods are listed even if none is evicted, since any pod may mount a leaving host's volume. */
 export async function collectStorage(
   session: FactSource,
   world: World,

@@ -1,4 +1,4 @@
-/** The data that a host serves or stores. A drain moves none of it. */
+/** Finds the data that a host serves or stores. A drain does not move this data. */
 import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
 import { serverMatcher } from "./server-names.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
@@ -46,13 +46,13 @@ const dataLoss = (name: string, remedy = "move the data to another host"): Loss 
 
 const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" ? name : `${name} (${claim})`);
 
-/** `the NFS volume pv-1 (demo/data)`, or `7 NFS volumes: pv-1, …`. */
+/** Example output: `the NFS volume pv-1 (demo/data)`, or `7 NFS volumes: pv-1, …`. */
 const listVolumes = (kind: string, names: readonly string[]): string =>
   names.length === 1 ? `the ${kind} volume ${names.join()}` : `${names.length} ${kind} volumes: ${firstFew(names)}`;
 
 const podsOf = ({ room }: World): readonly CapacityPod[] => ifKnown(room)?.pods ?? [];
 
-/** Volumes that are mounted over the network from this host. */
+/** Finds the volumes that are mounted over the network from this host. */
 export function findServedVolumes(
   name: string,
   storage: StorageFacts,
@@ -124,7 +124,7 @@ const storageProduct =
   /gluster|ceph-(?:osd|mon)(?!itor)|portworx|^px-|storageos|quobyte|minio|longhorn-manager|nfs-server/;
 const storageClient = /client|csi|exporter|operator|plugin|provisioner|s3/;
 
-/** Other servers are moved by a drain, and their data is found by their volumes. Rook runs Ceph's as Deployments. */
+/** Matches only DaemonSets and Rook's Ceph Deployments. The data of other servers is found through their volumes. */
 export const isStorageServer = ({
   owner,
   controller,
@@ -142,7 +142,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     .filter((pod) => !hasPodEnded(pod) && isStorageServer(pod))
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
-      // a project's node selector adds labels of the cluster, such as the Node's role
+      // Skip built-in labels, such as the Node's role, which a project's node selector adds.
       const keys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
       const labels = pod.owner === "DaemonSet" ? keys.map((key) => `${key}-`) : [];
       const move = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
@@ -155,7 +155,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     });
 }
 
-/** The groups for which openshift-ansible sets up storage. Their exports may have clients outside the cluster. */
+/** The inventory groups on which openshift-ansible sets up storage. They may have clients outside the cluster. */
 const storageGroups = ["nfs", "glusterfs", "glusterfs_registry"];
 
 function findStorageGroups(name: string, { inventory }: World, change: Change): Dependent[] {

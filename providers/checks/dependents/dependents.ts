@@ -1,4 +1,4 @@
-/** What depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
+/** Finds what depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
 import { keepsBalancer, leavingHosts, undeclaredLeaving } from "../../engine/model/change-hosts.ts";
 import { type Dependents, joinDependents } from "../../engine/model/dependent.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -7,9 +7,9 @@ import { findEgressProjects } from "./egress.ts";
 import { findTiedWorkloads } from "./workloads.ts";
 
 /**
- * The masters, nodes and etcd hosts that give up their Node or their machine. A host that only leaves etcd, or is only
- * taken out of files, is not one of them.
- * @param change with the leaving nodes among its leaving hosts
+ * Returns the masters, nodes and etcd hosts whose Node or whole machine leaves the cluster. A host that only leaves
+ * etcd, or is only removed from configuration files, is not included.
+ * @param change must list the leaving nodes among its leaving hosts
  */
 export function hostsToCheck(change: Change): string[] {
   const undeclared = new Set(undeclaredLeaving(change));
@@ -18,7 +18,7 @@ export function hostsToCheck(change: Change): string[] {
   );
 }
 
-/** A retirement leaves a declared haproxy on the host running, so nothing is lost by it. */
+/** A declared haproxy keeps running when its host is retired, so this is reported but is not a loss. */
 const findBalancerClients = (name: string, _world: World, change: Change): Partial<Dependents> =>
   keepsBalancer(name, change)
     ? { found: [{ relation: "is still a declared load balancer: do not turn it off or wipe it" }] }

@@ -1,4 +1,4 @@
-/** Egress IPs. The SDN deletes a HostSubnet with its Node, and drops the traffic of a project whose IP no Node hosts. */
+/** Finds the egress IPs that are lost with a Node's HostSubnet. The SDN drops traffic from an IP that no Node hosts. */
 import { firstFew } from "../../actions/drain/dry-run.ts";
 import {
   type EgressFacts,
@@ -53,7 +53,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   return { found };
 }
 
-/** Those of the Ready Nodes that remain, the masters' last. */
+/** Returns the HostSubnets of the remaining Nodes that are Ready, with masters sorted last. */
 function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: Change): HostSubnet[] {
   const byName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
   return (ifReachable(cluster)?.nodes ?? [])
@@ -62,22 +62,22 @@ function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: 
     .flatMap(({ name, called = name }) => byName.get(called) ?? []);
 }
 
-/** 3.11 assigns an IP to a Node with a matching `egressCIDRs` only if the project has no other egress IP. */
+/** OpenShift 3.11 assigns an IP to a Node with matching `egressCIDRs` only if the project has no other egress IP. */
 const takesOver = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProject): boolean =>
   project.egressIPs.some(
     (ip) =>
       egressIPs.includes(ip) || (project.egressIPs.length === 1 && egressCIDRs.some((cidr) => isInCidr(ip, cidr))),
   );
 
-/** The SDN of 3.11 is IPv4 only. */
+/** The SDN of OpenShift 3.11 supports only IPv4. */
 function isInCidr(ip: string, cidr: string): boolean {
   const [network = "", bits = "32"] = cidr.split("/");
   return (commonPrefixLength(ip, network) ?? -1) >= Number(bits);
 }
 
 /**
- * Each source gets a target of its own, because a patch replaces the whole list. A Node has either automatically or
- * manually assigned egress IPs, so the target must be of the same kind.
+ * Picks a different target Node for each leaving Node, because a patch replaces the whole list of egress IPs. A Node
+ * has either automatically or manually assigned egress IPs, so the target must be of the same kind.
  */
 function chooseTargets(sources: readonly HostSubnet[], remaining: readonly HostSubnet[]): Map<HostSubnet, HostSubnet> {
   const free = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));

@@ -1,4 +1,4 @@
-/** Data in a host's own folders: `local` and `hostPath` volumes, and the `hostPath` mounts of workloads. */
+/** Finds data in a host's own directories: `local` and `hostPath` volumes, and the `hostPath` mounts of workloads. */
 import { staysOnNode } from "../../actions/drain/dry-run.ts";
 import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { type HostPath, type PersistentVolume, meetsNodeTerms } from "../../cluster/api/volumes.ts";
@@ -7,14 +7,14 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable } from "../../formats/facts.ts";
 
-/** Runtime state, logs, devices and the host's own settings. */
+/** Paths that hold no application data: runtime state, logs, devices and the host's own settings. */
 const systemPath =
   /^\/(?:run|var\/run|var\/log|dev|sys|proc|(?:usr\/)?lib\/modules|usr\/share\/zoneinfo|etc\/(?:localtime|timezone|machine-id|hostname|hosts|resolv\.conf))(?:\/|$)/;
 
 const mayHoldData = ({ path, type }: HostPath): boolean =>
   !systemPath.test(path) && !/\.sock(?:et)?$/.test(path) && !["Socket", "CharDevice", "BlockDevice"].includes(type);
 
-/** The folders on its host in which a workload keeps data. Static pods and DaemonSets belong to the host. */
+/** Returns the host directories where a pod keeps data. Static and DaemonSet pods belong to the host and are ignored. */
 export const dataPathsOf = (pod: CapacityPod): string[] =>
   staysOnNode(pod) ? [] : [...new Set(pod.volumes.writablePaths.filter(mayHoldData).map(({ path }) => path))];
 
@@ -24,7 +24,7 @@ const isOnSomeHost = ({ onHost }: PersistentVolume): boolean =>
 
 type LabelledNode = Pick<CapacityNode, "name" | "labels">;
 
-/** From the cluster's own facts, which are there even if the pods could not be listed. */
+/** Falls back to the basic cluster facts, which are available even if the pods could not be listed. */
 function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {
   return (
     ifKnown(room)?.nodes ??
@@ -37,13 +37,13 @@ function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {
 
 export interface VolumesOnHost {
   readonly certain: readonly PersistentVolume[];
-  /** Claimed volumes that may be on this host or on a remaining one. */
+  /** Claimed volumes that may be either on this host or on a remaining host. */
   readonly possible: readonly PersistentVolume[];
 }
 
 /**
- * A volume is on a host if a workload there writes to it, or if its node affinity or its provisioner's record allows
- * this host and no remaining one.
+ * A volume is on a host if a pod on that host writes to it, or if the volume's node affinity or the node name recorded
+ * by its provisioner matches this host and no remaining host.
  */
 export function findVolumesOnHost(
   name: string,
@@ -55,7 +55,7 @@ export function findVolumesOnHost(
   const nodes = labelledNodes(world);
   const leaving = nodesBeingRemoved(change);
   const remaining = nodes.filter((node) => !leaving.has(node.name));
-  // a deleted Node had at least this label
+  // If the Node is already deleted, assume that it had only the hostname label.
   const own = nodes.find((node) => node.name === called) ?? {
     name: called,
     labels: new Map([["kubernetes.io/hostname", called]]),

@@ -1,4 +1,4 @@
-/** Whether the server of a volume is a given host, by any of its names or addresses. */
+/** Checks whether the server of a volume is a given host, by any of the host's names or addresses. */
 import type { ServerAddresses } from "../../cluster/api/storage.ts";
 import { loginsOf } from "../../engine/model/change-hosts.ts";
 import { isDistinctive } from "../../engine/model/host-names.ts";
@@ -7,11 +7,10 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral, mayBeSameHost } from "../../formats/addresses.ts";
 import { ifReachable } from "../../formats/facts.ts";
 
-/** Every name and address of a host. */
 function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {
   const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
   const { hostname = "", fullName = "", addresses = [] } = ifReachable(hosts[name])?.identity ?? {};
-  // every host has the address of docker's bridge
+  // Some addresses, such as that of the docker bridge, are the same on every host.
   const isShared = (address: string): boolean =>
     Object.entries(hosts).some(
       ([other, facts]) => other !== name && ifReachable(facts)?.identity.addresses?.includes(address),
@@ -29,7 +28,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     .map(canonicalAddress);
 }
 
-/** The function answers undefined for a name that does not resolve and is not like one of the host's. */
+/** The returned function gives undefined if a server name neither resolves nor resembles a name of the host. */
 export function serverMatcher(
   name: string,
   { resolved }: ServerAddresses,
@@ -38,7 +37,7 @@ export function serverMatcher(
 ): (server: string) => boolean | undefined {
   const aliases = new Set(aliasesOf(name, world, change));
   const names = [...aliases].filter((alias) => !isIpLiteral(alias));
-  // a short name is only compared if the domain is unknown: the same short name in another domain is another host
+  // Compare short names only if the domain is unknown. The same short name in another domain is a different host.
   const qualified = names.filter((alias) => alias.includes("."));
   const comparable = qualified.length > 0 ? qualified : names;
   return (server) => {

@@ -1,4 +1,4 @@
-/** Workloads that stop for good with a host: the last pod of a router or the registry, and pods that cannot move. */
+/** Finds workloads that would stop permanently with a host: the last router or registry pod, and pods pinned to it. */
 import {
   isRouterOrRegistryPod,
   isRouterPod,
@@ -39,13 +39,13 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
   };
 }
 
-/** Empty if a pod of the same router or registry is ready on a remaining host, or can be scheduled on one. */
+/** Returns nothing if another pod of this router or registry is ready, or can be scheduled, on a remaining host. */
 function lastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
   const { moving, unplaced } = simulateRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);
   const isPeer = (other: CapacityPod): boolean =>
     other.namespace === pod.namespace && workloadOf(other) === workloadOf(pod);
-  // a remaining pod that is not ready does not replace one that is
+  // A remaining pod that is not ready cannot replace a ready pod.
   const stays = (other: CapacityPod): boolean =>
     (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);
   const stuck = unplaced.filter((other) => isPeer(other.pod));

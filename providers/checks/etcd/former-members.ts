@@ -1,4 +1,4 @@
-/** Members that somebody removed by hand, and that the APIs' lists of etcd still have. */
+/** Finds etcd members that were removed manually but are still listed in the API servers' configuration. */
 import { leavingHosts, retiredMasters, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../../engine/model/identity.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
@@ -25,13 +25,13 @@ interface FormerMember {
   readonly seen: UndeclaredHost;
 }
 
-/** They leave without any role. */
+/** These hosts leave with no roles, so they are only removed from configuration files. */
 export const formerMembers = (world: World, change: Change): ClusterHosts =>
   Object.fromEntries(
     findFormerMembers(world, change).map(({ name, address }): [string, ClusterHost] => [name, { address, roles: [] }]),
   );
 
-/** What `pulumi refresh` tells of each. */
+/** Returns the notes that `pulumi refresh` shows for these hosts. */
 export const formerMemberNotes = (world: World, change: Change): string[] =>
   findFormerMembers(world, change).map(({ name, seen }) => {
     const places = seen.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
@@ -52,14 +52,14 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
         words.some((word) => isAddressOf(identityOf(name, change), word)),
       ),
     );
-    // what is left of an undeclared master is not a matter of etcd alone
+    // The leftovers of an undeclared master involve more than etcd, so they are not handled here.
     if (declared === undefined && isNamedMaster(seen)) return [];
     const [name, address] = declared ?? [seen.name, firstAddressOf(seen)];
     return isHostName(name) && isAddress(address) ? [{ name, address, seen }] : [];
   });
 }
 
-/** Otherwise a URL that fits no member may be a member's under a name that is not known here. */
+/** If a member is not listed, an unmatched URL may be that member under a name that this program does not know. */
 function areAllMembersListed(world: World, change: Change): boolean {
   const members = Object.keys(hostsOfStayingMembers(change)).map((name) => identityOf(name, change));
   return stayingMasters(change).every((master) => {

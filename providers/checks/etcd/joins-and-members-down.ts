@@ -1,4 +1,4 @@
-/** May a member be joined again? And what is told of members that are down, as acknowledged. */
+/** Checks whether an etcd member can rejoin, and reports the members that are acknowledged as down. */
 import { objectionsOfHost, objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { membersDown, rejoiningMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -15,7 +15,7 @@ export const checkJoins: PreflightCheck = (world, change) => {
   const memberOf = (host: string) => matchingMembers(host, change, members)[0];
   const missing = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
   const hosts = rejoiningMasters(change).flatMap((host) => [...objectionsOfHost(host, world, change)]);
-  // other checks report what is wrong with the members that stay
+  // Other checks report problems with the remaining members.
   const others = missing
     .slice(0, 1)
     .flatMap((host) => objectionsOfMembers(host, world, change))

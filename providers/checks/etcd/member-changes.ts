@@ -1,9 +1,9 @@
 /**
- * Whose member alone leaves etcd by this change, and whose is joined again.
- * - it leaves when its line is deleted from `etcd.hosts`, or its master's line says `etcd: false`
- * - a member that somebody removed by hand is taken out of the files that still name it; its host is not touched
- * - only a master whose member this program took out is joined
- * - what an earlier run began goes on until its end is recorded, or the cluster shows it done
+ * Decides which etcd members leave without a master being retired, and which members rejoin.
+ * - A member leaves when its line is deleted from `etcd.hosts`, or when its master's line has `etcd: false`.
+ * - A member that was removed manually is deleted from the files that still list it. Its host is not touched.
+ * - A master rejoins etcd only if this program removed its member.
+ * - An operation from an earlier run continues until it is recorded as finished, or the cluster shows that it is done.
  */
 import { hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
@@ -43,7 +43,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { formerMembers } from "./former-members.ts";
 
 /**
- * @param masters their operations, as decided
+ * @param masters the operations that have been decided for the masters
  * @param retiring the masters that may leave in this run
  */
 export function decideMembers(
@@ -63,7 +63,7 @@ export function decideMembers(
     filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
     (address, name) => decideRejoin(name, address, { ...situation, change }),
   );
-  // a master's own operation covers its member
+  // An operation on a whole master includes its etcd member.
   const isCovered = (name: string, { direction }: Operation): boolean => {
     const master = masters[name];
     if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
@@ -83,7 +83,7 @@ export function decideMembers(
   return { ...earlier, ...returnsWithoutMember(situation, kept), ...removals, ...rejoins };
 }
 
-/** A master that comes back with `etcd: false` counts as one whose member was removed, so that it can rejoin later. */
+/** A master that returns with `etcd: false` is recorded as having had its member removed, so that it can rejoin later. */
 const returnsWithoutMember = (
   { ledger, world, change, newId }: DecisionInput,
   kept: Operations<"etcd">,
@@ -97,7 +97,7 @@ const returnsWithoutMember = (
     return { id: newId("etcd", name), address, roles: ["etcd"], state: "superseded", direction: "out" };
   });
 
-/** The removals that are open in this run. @param kept the earlier operations that still count */
+/** Returns the member removals that are open in this run. `kept` holds the earlier operations that still apply. */
 function decideMemberRemovals(
   situation: DecisionInput,
   kept: Operations<"etcd">,
@@ -142,7 +142,7 @@ function decideRejoin(name: string, address: string, situation: DecisionInput): 
   const { ledger, world, change, newId } = situation;
   const last = ledger.hosts[name]?.operations?.etcd;
   const joining = withRejoining(change, [name]);
-  /** Doubt counts as yes. */
+  /** Checks whether any plan still has a matching step. A plan that cannot be computed counts as having one. */
   const isDue = (counts: (step: Step) => boolean): boolean =>
     [...clusterPlans(change), change.planners.inventoryReturn].some(
       (plan) => undefinedIfRefused(() => plan(world, joining))?.some(counts) ?? true,
@@ -151,7 +151,7 @@ function decideRejoin(name: string, address: string, situation: DecisionInput): 
     last?.direction === "in"
       ? last
       : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
-  // a disabled server may be an administrator's doing, unless a run of this rejoin was interrupted
+  // An administrator may have disabled the haproxy server, unless an earlier run of this rejoin was interrupted.
   const isInterrupted = rejoin === last && !forbidsStarts(rejoin);
   if (forbidsStarts(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
     const isOver = rejoin.followUp === true && !situation.hasSilentHosts;
@@ -164,12 +164,12 @@ function decideRejoin(name: string, address: string, situation: DecisionInput): 
     : settleOperation(rejoin, situation);
 }
 
-/** A state of an earlier release knows such a host by its member's id alone: the peer URL tells where it is. */
+/** Finds etcd hosts that an older release stored only by member id, and takes their addresses from the peer URLs. */
 function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
   const [masters, etcdHosts] = [linesIn(ledger, "master"), linesIn(ledger, "etcd")];
   const [known, out] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  // by its id, since a member may be known under the name of a line that was renamed too
+  // Compare member ids, because a renamed host may also be stored under its old name.
   const listed = Object.keys({
     ...masters,
     ...etcdHosts,
@@ -185,7 +185,7 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
   return filterKeys(byMember, (name) => !(name in change.settings.etcd.hosts));
 }
 
-/** Masters with `etcd: false` that have a member, run etcd, or have its manifest and were not taken out yet. */
+/** Returns the masters with `etcd: false` that still have a member, run etcd, or have its manifest and no removal yet. */
 function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   return filterKeys(stayingAs(change, "master"), (name) => {
@@ -197,7 +197,7 @@ function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts
   });
 }
 
-/** Another member in its place belongs to a host that was set up since. */
+/** If the host now has a different member, it was reinstalled in the meantime, and that member is not removed. */
 function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
   const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isOwn = ({ id }: { readonly id: string }): boolean =>

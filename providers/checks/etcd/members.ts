@@ -1,4 +1,4 @@
-/** The members of etcd must be those of the declared hosts, and those that stay must be healthy. */
+/** Checks that the etcd members match the declared hosts, and that the remaining members are healthy. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
@@ -18,7 +18,7 @@ import { orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { membersReported } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
 
-/** No staying master runs etcd, and no other host of etcd is declared: nothing else about etcd can be judged. */
+/** Refuses if no remaining master runs etcd and no etcd host is declared. No other etcd check is possible then. */
 export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
   const facts = stayingMasters(change).map((name) => world.hosts[name]);
   if (isEtcdApart(stayingHosts(change)) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
@@ -46,7 +46,6 @@ const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
 
 export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 
-/** What is wrong with the member of a host that stays. */
 export function* refuseIllMember(
   name: string,
   world: World,
@@ -57,7 +56,7 @@ export function* refuseIllMember(
   if (!isReachable(facts)) return;
   const { etcd, etcdSeen, files, readiness } = facts;
   const members = stayingEtcd(world, change)?.etcd.members;
-  // other refusals cover an etcd that is down, and a member that never started
+  // Other refusals cover an etcd cluster that is down, and a member that never started.
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const api =
     staysAs(name, change, "master") && !readiness.ready
@@ -136,7 +135,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
   for (const name of Object.keys(hosts)) yield* catchRefusals(() => memberOfHost(name, change, list));
 }
 
-/** One refusal for all silent members; unreachable hosts have their own. */
+/** Returns a single refusal for all members that do not respond. Unreachable hosts are refused separately. */
 function refuseSilentEtcd(world: World, change: Change): Refusal[] {
   const staying = Object.keys(stayingAs(change, "etcd"));
   if (staying.length === 0) {
@@ -160,7 +159,7 @@ function ifNoMemberIsMeant(name: string, { hosts }: World, change: Change): stri
   return `if its member was removed on purpose, ${how}, and \`pulumi up\` takes out what is left of it`;
 }
 
-/** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
+/** The snapshot may be taken from any remaining member, so no member's manifest may point to another host's endpoint. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
   refusals: Object.keys(stayingAs(change, "etcd")).flatMap((name) =>
     catchRefusals(() => snapshotEndpoint(name, world, change)),

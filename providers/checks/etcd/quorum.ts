@@ -1,4 +1,4 @@
-/** The quorum of etcd before and after the change, its alarms, and the risks of too few members. */
+/** Checks the etcd quorum before and after the change, etcd's alarms, and the risks of having too few members. */
 import {
   type MemberRemoval,
   type ObservedMember,
@@ -38,13 +38,13 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     return { refusals: [...alarms, ...ifGone], notes, routine: notes };
   }
   const reported = membersReported(world, change, before);
-  // other checks report what is wrong with staying hosts and undeclared members
+  // Other checks report problems with remaining hosts and undeclared members.
   const isReported = ({ id, name, down }: ObservedMember): boolean =>
     staysAs(name, change, "etcd") || !(isLeaving(name, change) || reported.has(id) || down === true);
   const now = quorumState(observed);
   const decision = decideRemovals(removalQuestion(asRepaired(observed, isReported), change));
   const stay = quorumState(observed.filter((member) => !isLeaving(member.name, change)));
-  // after an interrupted run the member may be gone already; the risk is the same
+  // An interrupted run may have removed the member already, but the risk must still be acknowledged.
   const isJudged = decision.reasons.length > 0 || observed.some((member) => isLeaving(member.name, change));
   const left = [
     ...(isJudged || !leavingMasters(change).some((name) => hadMember(world, change, name))
@@ -73,7 +73,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   };
 };
 
-/** The `acknowledge` line that offers `host-gone` for undeclared masters must also have the risks of their removal. */
+/** When `host-gone` is offered for undeclared masters, the same `acknowledge` line must list the member count risks. */
 function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly string[], change: Change): Refusal[] {
   if (gone.length === 0) return [];
   const left = observed.filter(({ id, name }) => !gone.includes(id) && !isLeaving(name, change));
@@ -82,14 +82,14 @@ function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly s
   );
 }
 
-/** Where etcd runs apart, a master without a trace of it never had a member; nor had a dead one, if no other has. */
+/** With dedicated etcd hosts, a master without etcd files had no member. A dead master had one if other masters do. */
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return stayingMasters(change).some((other) => staysAs(other, change, "etcd"));
   return !isEtcdApart(stayingHosts(change)) || facts.disabledPods.includes(etcdPod.manifest) || canHaveEtcd(facts);
 };
 
-/** Too few masters are a risk even where etcd has hosts of its own. */
+/** Having too few masters is a risk even if etcd runs on dedicated hosts. */
 const refuseFewMasters = (change: Change): Refusal[] => {
   const masters = stayingMasters(change).length;
   return masters < 3 ? refuseUnaccepted("below-three-masters", masters, change.settings.acknowledge) : [];
@@ -109,16 +109,15 @@ const refuseUnaccepted = (
     ? []
     : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
 
-/** What one removal does to the quorum, and how many more may fail. */
 function removalInWords({ name, id, before, after }: MemberRemoval): string {
   const inWords = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
     `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
   return `etcd loses ${name} (${id}): ${inWords(before)} → ${inWords(after)}`;
 }
 
-/** `4→3: tolerates 1 failure, as before`. */
+/** Example output: `etcd 4→3: tolerates 1 failure, as before (quorum 2)`. */
 export function toleranceInWords(before: QuorumState, after = before): string {
-  // without a quorum the tolerance is negative, which is shown as none
+  // Without a quorum the tolerance is negative, which is shown as zero.
   const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
   const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;
   const compared = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;

@@ -1,7 +1,7 @@
-/** One thing that is left to do after retirements. */
+/** Defines the manual follow-up actions that remain after retirements. */
 import { groupBy } from "../../formats/collections.ts";
 
-/** In the order in which they are best done. Only the last may be left when a retirement counts as complete. */
+/** Listed in the recommended order. A retirement counts as complete when only `wipe-disk` is left. */
 export const actionKinds = [
   "finish-retirement",
   "check-again",
@@ -15,14 +15,14 @@ export const actionKinds = [
 
 export interface FollowUpAction {
   readonly kind: (typeof actionKinds)[number];
-  /** An imperative, without the hosts. */
+  /** An instruction, such as "Finish the retirement". It does not include host names. */
   readonly title: string;
-  /** The retired hosts that it is about. */
+  /** The retired hosts that the action concerns. */
   readonly retired: readonly string[];
-  /** The hosts on which it is done; empty for the cluster or the stack. */
+  /** The hosts on which to perform the action. Empty if it applies to the cluster or the stack. */
   readonly on: readonly string[];
   readonly details: readonly string[];
-  /** To be pasted as root on each of those hosts, or without hosts in the project's folder. */
+  /** Commands to run as root on each host in `on`, or in the project directory if `on` is empty. */
   readonly commands: readonly string[];
 }
 
@@ -34,7 +34,7 @@ export const newAction = (
 
 const union = (lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
 
-/** Actions with the same title and commands become one, for all their hosts. */
+/** Merges actions that have the same title and commands into one action for all their hosts. */
 export function groupActions(actions: readonly FollowUpAction[]): FollowUpAction[] {
   const groups = groupBy(actions, ({ kind, title, commands }) => JSON.stringify([kind, title, commands]));
   return [...groups.values()]

@@ -28,26 +28,25 @@ import { unsearchedPlaces } from "../leftovers/format.ts";
 import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch } from "./facts.ts";
 import { changeRetiring, knownMachineIn, retiringOperations, stateInCluster } from "./former-hosts.ts";
 
-/** What the stack's state has about the retired hosts. */
 export interface StoredRetirements {
   readonly ledger: Ledger;
-  /** As of each retirement. */
+  /** The report that was saved when each host was retired. */
   readonly reports: Readonly<Record<string, RetirementRecord>>;
 }
 
 const checkedAtOnce = 20;
 
-/** A search names each retired host, and a command line has 128 KiB. */
+/** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const hostsPerSearch = 100;
 
 interface Check extends StoredRetirements {
   readonly session: Session;
   readonly world: World;
-  /** The change in which nothing is done. */
+  /** A change without any open operation. */
   readonly atRest: Change;
 }
 
-/** Changes nothing, and never throws for a host. @param names of retired hosts */
+/** Checks the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
 export async function collectFollowUp(
   session: Session,
   stored: StoredRetirements,
@@ -56,7 +55,7 @@ export async function collectFollowUp(
   if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
   const basis = session.chain.basis(session.settings);
   const retiring = changeRetiring(names, stored.ledger, basis);
-  // the session takes the SSH settings of deleted lines from the change
+  // The configuration no longer has the SSH settings of retired hosts, so pass them to the session in the change.
   const wanted = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiring));
   const { world: seen, change: atRest } = await session.look(wanted, undefined, ["allNodes"]);
   const ledger = withRecordedEnds(stored.ledger, seen, atRest);
@@ -109,7 +108,7 @@ async function visit(name: string, { address }: Removal, check: Check, change: C
   if (as !== "master" || !credentials.found.some(({ handling }) => handling === "destroy"))
     return { is: "checked", credentials };
   const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
-  // the host key is the only proof for a host whose machine id was never stored
+  // If no machine id was ever stored for the host, only its SSH host key confirms its identity.
   const known = { ...fieldOf(ledger, "identity"), [name]: { machine: answer.machineId } };
   const objection = objectionToDestroying(name, { world: { ...world, hosts }, change, known, here: "" });
   return { is: "checked", credentials, ...(objection !== undefined && { objection }) };
@@ -131,7 +130,7 @@ async function searchReferences(hosts: readonly FormerHost[], check: Check): Pro
     collectCleanupFacts(session, check.world, change, holds),
   ]);
   const world = { ...base, ...leftovers };
-  // the next `up` still works on an operation that has left hosts behind
+  // If an operation had to skip some hosts, the next `up` still removes the references on them.
   const unended = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
   const findings = [
     ...leftoverFindings(world, change).filter(({ leaving }) => !unended.has(leaving)),

@@ -6,7 +6,7 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { Removal } from "../../engine/ledger/ledger.ts";
 
 export type FormerHostState =
-  /** Its retirement was interrupted. */
+  /** The retirement was interrupted. */
   | { readonly is: "unfinished" }
   /** The same machine is a Node or an etcd member again, and is not declared. */
   | { readonly is: "rejoined" }
@@ -14,10 +14,10 @@ export type FormerHostState =
   | { readonly is: "reused"; readonly why: string }
   /** Another machine answers at its address. */
   | { readonly is: "replaced"; readonly why: string }
-  /** It does not answer, and that is expected or it had no credentials left. */
+  /** The host is unreachable, and either that is expected or it had no credentials left. */
   | { readonly is: "off" }
   | { readonly is: "unchecked"; readonly why: string }
-  /** `objection` says why its credentials must not be destroyed yet. */
+  /** If set, `objection` is the reason why the host's credentials must not be destroyed yet. */
   | { readonly is: "checked"; readonly credentials: CredentialFacts; readonly objection?: string };
 
 export interface FormerHost {
@@ -27,17 +27,16 @@ export interface FormerHost {
   readonly state: FormerHostState;
   /** The machine still has a role in the cluster, so its disk must not be wiped. */
   readonly keepsRole: boolean;
-  /** The data that it serves or stores now. */
+  /** Descriptions of the data that the host currently serves or stores. */
   readonly data: readonly string[];
 }
 
-/** The results of one search for references. */
+/** The results of one search for references to retired hosts. */
 export interface ReferenceSearch {
   readonly findings: readonly Finding[];
-  /** Why the entries of a retired host have to stay in /etc/hosts for now. */
+  /** For each retired host, the reason why its /etc/hosts entries cannot be deleted yet. */
   readonly held: Readonly<Record<string, string>>;
   readonly hostsFiles: Readonly<Record<string, FileVerdicts>>;
-  /** Hosts and objects that could not be searched. */
   readonly unchecked: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The retired hosts of a ledger, and what the cluster shows about them. */
+/** Finds the retired hosts in the ledger, and determines their current state in the cluster. */
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import {
   type HostRecord,
@@ -20,14 +20,14 @@ import { ifReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { FormerHostState } from "./facts.ts";
 
-/** The operation that retired each host. One that only edited lists has retired nothing. */
+/** Returns the operation that retired each host. Operations that only edited lists of hosts are ignored. */
 export const retiringOperations = ({ hosts }: Ledger): Record<string, Removal> =>
   mapValues(hosts, (record) => {
     const { removal } = retirementIn(record) ?? {};
     return removal?.listsOnly ? undefined : removal;
   });
 
-/** The change in which these hosts leave again. It is for questions, and no run ever carries it out. */
+/** Builds a change in which these hosts leave again. It is only used for queries and is never applied. */
 export function changeRetiring(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
   const ids = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
   const reopened = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
@@ -39,10 +39,7 @@ export function changeRetiring(names: readonly string[], ledger: Ledger, basis: 
 export const knownMachineIn = ({ identity, node }: HostRecord = {}): string | undefined =>
   identity?.machine ?? node?.machine;
 
-/**
- * The state of a host that must not be visited; undefined if it may be.
- * @param change in which the host leaves
- */
+/** Returns the state of a host that must not be contacted, or undefined if it may be. The host must leave in `change`. */
 export function stateInCluster(
   name: string,
   { removal, machine }: { readonly removal: Removal; readonly machine: string | undefined },

@@ -1,4 +1,4 @@
-/** What is left to do on a retired host itself. */
+/** Lists the follow-up actions to perform on a retired host itself. */
 import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
 import { groupBy } from "../../formats/collections.ts";

@@ -1,4 +1,4 @@
-/** What is left to do about files and objects that refer to retired hosts. */
+/** Lists the follow-up actions for files and cluster objects that still refer to retired hosts. */
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
@@ -12,7 +12,7 @@ import { finishRetirement, upCommand } from "./host-actions.ts";
 export interface ReferenceContext {
   readonly hosts: readonly FormerHost[];
   readonly settings: Pick<Settings, "etcHosts">;
-  /** Digits that name the copy which a command keeps of /etc/hosts. */
+  /** The timestamp in the name of the backup copy that the suggested command makes of /etc/hosts. */
   readonly stamp: string;
 }
 
@@ -43,7 +43,7 @@ function adviceAction(finding: Finding): FollowUpAction {
   return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details });
 }
 
-/** Matches the line by its content, so that the command is safe after the file has changed. */
+/** Matches the line by its content, so that the command is still safe if the file has changed. */
 const sedDeletion = ({ address, names }: HostsEntry): string =>
   String.raw`/^\s*${[address, ...names].map((word) => word.replaceAll(/[.*+?^$(){}|[\]\\/]/g, "\\$&")).join(String.raw`\s+`)}\s*(#.*)?$/d`;
 
@@ -59,7 +59,7 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
       retired: some.map(({ retired }) => retired),
       on: [host],
       details: wasCleaned ? [] : [`Either ${key} \`${upCommand}\`, or paste this on each host.`],
-      // a return finds the copy by this name
+      // If the master returns, its entries are restored from the copy with this suffix.
       commands: [sh`sed -r ${`-i.before-${context.stamp}`} ${expressions.flatMap((each) => ["-e", each])} ${path}`],
     });
   });

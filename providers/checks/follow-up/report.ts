@@ -1,4 +1,4 @@
-/** The document that `report` shows. Its fields are those of `report --json`. */
+/** Builds the document that the `report` command shows. Its fields are the output of `report --json`. */
 import type { RetiredAs } from "../../cluster/credentials/table.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { type FollowUpAction, groupActions, newAction } from "./action.ts";
@@ -17,9 +17,9 @@ export interface ReportedHost {
 
 export interface FollowUpReport {
   readonly format: 1;
-  /** ISO 8601. */
+  /** When the report was created, in ISO 8601 format. */
   readonly made: string;
-  /** Nothing is left but wiping disks. */
+  /** True if the only remaining action is to wipe disks. */
   readonly done: boolean;
   readonly hosts: readonly ReportedHost[];
   readonly actions: readonly FollowUpAction[];

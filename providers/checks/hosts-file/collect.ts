@@ -15,10 +15,10 @@ import { findClusterUse, findRunHold, hostsDueForCleanup, withUncleanedLeaving }
 import { entryOwners } from "./entry-owners.ts";
 import { namePatterns } from "./verdicts.ts";
 
-/** A search names each retired host, and a command line has 128 KiB. */
+/** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const namesPerSearch = 50;
 
-/** `world.hostsCleanup`, if a cleanup is due. */
+/** Collects `world.hostsCleanup` if any retired host's entries still have to be deleted. */
 export async function collectDueCleanup(
   session: FactSource,
   world: World,
@@ -39,9 +39,9 @@ export async function collectDueCleanup(
 }
 
 /**
- * @param world with the cluster's storage
- * @param change in which the retired hosts leave
- * @param holds for each retired host, why its entries have to wait, as far as that is known already
+ * @param world must include the cluster's storage facts
+ * @param change a change in which the retired hosts leave
+ * @param holds for each retired host, the reason why its entries cannot be deleted yet, if one is already known
  */
 export async function collectCleanupFacts(
   session: FactSource,
@@ -88,7 +88,7 @@ const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention
     return mention.path === hostsFilePath || lines.length === 0 ? [] : [{ ...mention, lines }];
   });
 
-/** `world.hostsRestore`, if a master returns. There may be hundreds of nodes, so they are only read after a cleanup. */
+/** Collects `world.hostsRestore` if a master returns. Nodes can be many, so they are read only after a cleanup. */
 export async function collectRestorableFiles(
   session: FactSource,
   world: World,

@@ -1,4 +1,4 @@
-/** Decides whose entries are due for deletion, before any /etc/hosts is read. */
+/** Decides which retired hosts should have their /etc/hosts entries deleted, before any of those files is read. */
 import { hostsCleanedLine, recordedLines } from "../../engine/ledger/ends.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
@@ -13,14 +13,14 @@ import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** The change in which the hosts with entries leave again, so that their names and addresses can be looked up. */
+/** Marks the retired hosts that may still have entries as leaving, so that their names and addresses can be looked up. */
 export function withUncleanedLeaving(change: Change): Change {
   const earlier = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
   const named = withHostNames(change, { ...mapValues(earlier, ({ names }) => names), ...hostNamesOf(change) });
   return withLeaving(named, { ...leavingHosts(change), ...mapValues(earlier, ({ host }) => host) });
 }
 
-/** The retired hosts that have not had their cleanup. A name or address that is declared keeps its entries. */
+/** Returns the retired hosts that still need a cleanup. Entries are kept if the name or address is declared again. */
 export function hostsDueForCleanup(world: World, change: Change): string[] {
   const [recorded, all] = [recordedLines(world, change), withUncleanedLeaving(change)];
   return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
@@ -28,17 +28,14 @@ export function hostsDueForCleanup(world: World, change: Change): string[] {
   );
 }
 
-/** Why no entry may be deleted in this run. A running API resolves the etcd members that it read at its start. */
+/** Returns why no entry may be deleted in this run. Until it restarts, an API still resolves the old etcd host names. */
 export function findRunHold(world: World, change: Change): string | undefined {
   if (hasOperation(change, "return")) return "a master is returning";
   const awaiting = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
   return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
 }
 
-/**
- * What of the host stays in the cluster after this change; undefined if nothing does.
- * @param all the change in which that host leaves
- */
+/** Returns how the cluster still uses the host after `change`, if it does. `all` is a change in which the host leaves. */
 export function findClusterUse(name: string, world: World, change: Change, all: Change): string | undefined {
   const [cluster, isMember] = [ifReachable(world.cluster), hasMember(name, world, all)];
   if (cluster === undefined || cluster.unknown.length > 0 || isMember === undefined)

@@ -7,8 +7,8 @@ import { ifReachable } from "../../formats/facts.ts";
 import type { HostsEntry } from "../../formats/hosts-file.ts";
 
 /**
- * An entry belongs to a host if all its names are that host's alone, and no other host of the cluster has its address.
- * A name counts with and without its domain.
+ * An entry belongs to a host if all its names belong only to that host, and no other host in the cluster has its
+ * address. Names match both with and without their domain.
  */
 export function entryOwners({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
   const owners = new Map<string, Set<string>>();

@@ -1,4 +1,4 @@
-/** What the plan says about entries of /etc/hosts that this run does not delete, or does not put back. */
+/** Writes the plan's notes about /etc/hosts entries that this run does not delete or does not restore. */
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -10,7 +10,7 @@ import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 
 type Reasons = readonly (readonly [name: string, reason: string])[];
 
-/** One sentence for each reason, with all the hosts that it applies to. */
+/** Returns one sentence for each reason, listing all the hosts that it applies to. */
 const byReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].map(([reason, some]) =>
     sentence(truncatedList(shortNames([...new Set(some.map(([name]) => name))]), 3), escapeControls(reason)),

@@ -1,4 +1,4 @@
-/** Decides, for each declared host, which entries of the retired hosts are deleted and which are kept. */
+/** Decides which /etc/hosts entries of retired hosts are deleted, kept or restored on each declared host. */
 import type { SearchedHostsFile } from "../../cluster/host/hosts-file.ts";
 import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts";
 import { addressInChange, returningHosts } from "../../engine/model/change-hosts.ts";
@@ -17,12 +17,12 @@ import { entryOwners } from "./entry-owners.ts";
 export interface EntryVerdict {
   readonly retired: string;
   readonly entries: readonly HostsEntry[];
-  /** Why they are kept; absent if they may be deleted. */
+  /** The reason why the entries are kept. Undefined if they may be deleted. */
   readonly kept?: string;
 }
 
 interface EntryPlace {
-  /** The declared host that has the file. */
+  /** The declared host whose /etc/hosts file this is. */
   readonly host: string;
   readonly retired: string;
 }
@@ -37,14 +37,14 @@ export const deletableLines = (file: FileVerdicts | undefined, name: string): nu
     retired === name && kept === undefined ? entries.map(({ line }) => line) : [],
   );
 
-/** Finds the references that need an entry: those by name. */
+/** Returns search patterns for the host's names only, because a reference by IP address needs no /etc/hosts entry. */
 export function namePatterns(name: string, change: Change): HostPatterns {
   const names = identityOf(name, change).addresses.filter((word) => !isIpLiteral(word));
   const { short } = hostPatterns(name, names);
   return { whole: short, short };
 }
 
-/** By declared host that answered. */
+/** Returns the verdicts for the /etc/hosts file of each reachable declared host. */
 export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
@@ -67,7 +67,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
   });
 }
 
-/** `report` and a return log in to the retired host, and its name is resolved on this machine or on the bastion. */
+/** `report` and a master's return connect to the retired host, so this machine or the bastion must resolve its name. */
 function findOwnUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
   const { logIn = change.hosts[retired]?.uncleaned?.logIn } = change.hosts[retired] ?? {};
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
@@ -76,7 +76,7 @@ function findOwnUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, cha
   return facts.isThisMachine || isBastion ? "this program uses it to log in to the retired host by name" : undefined;
 }
 
-/** haproxy, for example, does not start with a server name that it cannot resolve. */
+/** An entry is kept while a file uses the name. For example, haproxy does not start if it cannot resolve a server. */
 function findRemainingReference(
   { host, retired }: EntryPlace,
   { references }: SearchedHostsFile,
@@ -91,7 +91,7 @@ function findRemainingReference(
   return remaining && `${remaining.path} still uses that name`;
 }
 
-/** By declared host: the edit that restores the entries, or why the file may lack them afterwards. */
+/** Returns, for each declared host, the edit that restores the entries or the reason why they cannot be restored. */
 export function findRestorations(world: World, change: Change): Record<string, FileReplacement | string> {
   const { hostsRestore = {} } = world;
   if (Object.keys(hostsRestore).length === 0) return {};

@@ -1,6 +1,6 @@
 /**
- * The URL of the API to recommend in place of a leaving master's. A kubelet accepts only names in the API's
- * certificate, and openshift-ansible never puts a load balancer's own address there.
+ * Chooses the API URL to recommend in place of a leaving master's URL. A kubelet accepts only names that are in the
+ * API's certificate, and openshift-ansible never adds a load balancer's own address to that certificate.
  */
 import { parse } from "yaml";
 import { z } from "zod";
@@ -15,14 +15,14 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { bracketIpv6, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
 
-/** A master that stays, and what its configuration says of the API's names. */
+/** A remaining master, with the API names from its master-config.yaml. */
 interface ApiServer {
   readonly name: string;
   readonly facts: MasterFacts;
   readonly settings: z.infer<typeof masterConfigSchema>;
 }
 
-/** For each staying host: a name in all masters' certificates, else the host's own, else how to look one up. */
+/** Prefers a name that is in all masters' certificates, then the host's own name, then advice on how to find a name. */
 export function apiUrls(world: World, change: Change): (host: string) => ApiUrl {
   const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
     const facts = world.hosts[name];
@@ -40,7 +40,7 @@ const urlToLookUp = (master: ApiServer | undefined): ApiUrl => ({
   gap: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
 });
 
-/** What the cluster uses already, then what is declared; a name of one master only where nothing else is proved. */
+/** Prefers URLs that the cluster already uses to declared ones. A single master's name is the last resort. */
 function sharedUrl(masters: readonly ApiServer[], world: World, change: Change): string | undefined {
   const candidates = [
     ...masters.flatMap(({ name }) => usedUrls(name, world)),
@@ -55,7 +55,7 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
   return best && urlWithPort(best);
 }
 
-/** A master's own name is in its own certificate; its `oc` and kubelet may ask itself. */
+/** A master's own name is in its own certificate, so its `oc` and kubelet can connect to the local API. */
 function ownUrl(master: ApiServer | undefined): string | undefined {
   if (master === undefined) return undefined;
   const { name, facts } = master;
@@ -87,7 +87,7 @@ const declaredUrls = ({ balancers }: World, { settings }: Change): string[] =>
 const namesOf = (name: string, change: Change): string[] =>
   [name, ...identityOf(name, change).addresses].map(canonicalAddress);
 
-/** By its name or address, or by a name that leads there alone. */
+/** Matches a leaving master's name or address, or a DNS name that resolves only to leaving masters. */
 function isLeavingHost(host: string, { leftovers }: World, change: Change): boolean {
   const leavingNames = new Set(leavingMasters(change).flatMap((name) => namesOf(name, change)));
   const resolved = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
@@ -102,10 +102,10 @@ function isLeavingHost(host: string, { leftovers }: World, change: Change): bool
   );
 }
 
-/** Asked for this name, the master's API shows the cluster's own certificate, and that covers the name. */
+/** Checks that the master's API presents the cluster's own certificate for this name, and that it covers the name. */
 function isShown(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
   if (servingInfo.certFile !== undefined && !apiCertificatePath.endsWith(`/${servingInfo.certFile}`)) return false;
-  // named certificates are mostly signed by another authority, which no kubeconfig trusts
+  // Named certificates are usually signed by another CA, which the kubeconfigs do not trust.
   if (servingInfo.namedCertificates.some(({ names }) => names.some((name) => covers(name, host)))) return false;
   const names = facts.certificates.find(({ path }) => path === apiCertificatePath)?.names ?? [];
   return names.some((name) => covers(name, host));
@@ -129,7 +129,7 @@ const masterConfigSchema = z.object({
     .catch({ certFile: undefined, namedCertificates: noNames }),
 });
 
-/** The API's names in master-config.yaml; a file that is not understood is refused elsewhere. */
+/** Parses the API's names from master-config.yaml. Another check refuses a file that cannot be parsed. */
 function apiSettings({ files: { masterConfig } }: MasterFacts): z.infer<typeof masterConfigSchema> {
   try {
     return masterConfigSchema.parse(parse(masterConfig?.text ?? "", { uniqueKeys: false, logLevel: "silent" }) ?? {});

@@ -1,4 +1,4 @@
-/** Asks every host that can be reached, and the cluster, who still names the hosts that leave. Reads only. */
+/** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
 import type { HostLeftovers, Leftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
 import { type FactSource, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
@@ -9,15 +9,14 @@ import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 
-/** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
+/** Collects `world.leftovers` if a host leaves. Never throws: a host that does not respond is marked `unreachable`. */
 export function collectLeftovers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  // a node asks the control plane, and nothing of another node
+  // Nodes do not refer to each other, so if only nodes leave, the other nodes are not searched.
   const isForNodes = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
   const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
   return searchForLeftovers(session, world, change, staying);
 }
 
-/** @param staying the hosts whose files are searched */
 export async function searchForLeftovers(
   session: FactSource,
   world: World,
@@ -26,7 +25,7 @@ export async function searchForLeftovers(
 ): Promise<Partial<World>> {
   const looked = leavingPatterns(world, change);
   if (looked.length === 0) return {};
-  // a leaving master that stays as a load balancer keeps its own files for a return
+  // A leaving master that remains a load balancer keeps its own files, in case it returns.
   const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const answers = probeHosts(session, world, searched, async (host, name) => {
     const facts = factsInAnyRole(world, name);
@@ -37,7 +36,7 @@ export async function searchForLeftovers(
   return { leftovers: { hosts, cluster } };
 }
 
-/** A node's facts may include this search already. */
+/** Reuses the result if the same search already ran when the node's facts were collected. */
 function earlierSearch(
   { search }: Partial<SearchedNode>,
   retiring: readonly SearchedHost[],
@@ -45,7 +44,7 @@ function earlierSearch(
   return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
 }
 
-/** Through a master that stays and answers; a second one is asked when the first cannot tell all. */
+/** Searches through a reachable remaining master, and tries a second master if the first result is incomplete. */
 async function askCluster(
   session: FactSource,
   world: World,
@@ -54,7 +53,7 @@ async function askCluster(
 ): Promise<Leftovers["cluster"]> {
   const { cluster } = world;
   const silent = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
-  // it has just been tried: each of many questions would wait for its own time-out
+  // The cluster has just failed to respond, so each of the many queries would only wait for its own timeout.
   if (silent !== undefined) return { unreachable: silent };
   const through = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
   let last: Leftovers["cluster"] = { unreachable: "no master to ask" };

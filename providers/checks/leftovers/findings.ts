@@ -1,6 +1,6 @@
 /**
- * Each leftover, with the resource that removes it or with advice for the administrator. A resource counts only if its
- * planned edit really takes the host out of that line: a table of files would promise more than is done.
+ * Pairs each leftover with the resource that removes it, or with advice for the administrator. A resource counts only
+ * if its planned edit really removes the host from that line. A fixed list of files would promise too much.
  */
 import { deleteNodeCommand } from "../../cluster/commands.ts";
 import { type HostPatterns, linesNaming } from "../../cluster/host/patterns.ts";
@@ -23,7 +23,7 @@ import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { deletableLines, classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { apiUrls } from "./api-url.ts";
 
-/** Everything that still names a host that leaves; empty when nobody looked for leftovers. */
+/** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */
 export function leftoverFindings(world: World, change: Change): Finding[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
@@ -38,7 +38,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     const servers = kubeconfigFindings(on, facts, words, change, forAdvice);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
-      // its own etcd.conf and manifest are kept for its return
+      // The host's own etcd.conf and manifest are kept, in case it returns.
       if (leaving === on) return [];
       const place = { leaving, on, what: path };
       const word = words.get(leaving);
@@ -60,7 +60,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
         : "";
       const advice = unless + adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
       const harmless = known && ({ isHarmless: true } as const);
-      // a kubeconfig that is not understood may lead there
+      // A kubeconfig that cannot be parsed may point to the leaving host.
       const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
       return [
         ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
@@ -76,7 +76,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     : [];
   const masters = onlyLeavingAs(change, "master");
   return [
-    // nobody loses the API by a host that only leaves etcd
+    // A host that only leaves etcd keeps its API, so no client is affected.
     ...inFiles.map(({ asks, ...finding }) =>
       asks && isLeaving(finding.leaving, masters) ? { ...finding, asks } : finding,
     ),
@@ -86,20 +86,20 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   ];
 }
 
-/** A cluster is OKD's or OCP's as a whole. */
+/** The node service has the same name on all hosts, because a cluster runs either OKD or OCP. */
 const nodeServiceOf = ({ hosts }: World): string =>
   Object.values(hosts).flatMap((facts) => (isReachable(facts) ? (facts.nodeService?.unit ?? []) : []))[0] ??
   nodeServiceUnits[0];
 
-/** A URL that leads to this host reaches its haproxy, which stays, and not its API. */
+/** Checks whether a URL for this host reaches its haproxy, which keeps running, rather than its API. */
 const isThroughOwnBalancer = (url: string, name: string, change: Change): boolean =>
   keepsBalancer(name, change) &&
   URL.canParse(url) &&
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
 
-/** The program that depends on this kubeconfig; undefined if only people use it. */
+/** Returns the program that depends on this kubeconfig, or undefined if only people use it. */
 function askerOf(path: string, on: string, change: Change): Asker | undefined {
-  // its kubelet was stopped when it was retired
+  // This host only runs haproxy. Its kubelet was stopped when it was retired.
   if (keepsBalancer(on, change) && !staysAs(on, change, "node")) return undefined;
   if (path.startsWith(`${masterPaths.nodeFolder}/`)) return "kubelet";
   if (!staysAs(on, change, "master")) return undefined;
@@ -107,7 +107,7 @@ function askerOf(path: string, on: string, change: Change): Asker | undefined {
   return path === masterPaths.controllersKubeconfig ? "controllers" : undefined;
 }
 
-/** Kubeconfigs whose current context leads to a leaving host. */
+/** Finds the kubeconfigs whose current context points to a leaving host. */
 function kubeconfigFindings(
   on: string,
   { kubeconfigs = [] }: HostLeftovers,
@@ -125,7 +125,7 @@ function kubeconfigFindings(
   );
 }
 
-/** DNS names of the API that resolve to a leaving host, as they do in a cluster without a load balancer. */
+/** Finds the API's DNS names that resolve to a leaving host, as they do in a cluster without a load balancer. */
 function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMap<string, HostPatterns>): Finding[] {
   const leaving = leavingHostNames(change).map((name) => ({
     name,
@@ -156,7 +156,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
   );
 }
 
-/** The program that reaches the leaving host's API by this name; undefined if none does. */
+/** Returns the program that reaches the leaving host's API through this DNS name, if there is one. */
 function askerByName(
   { name, leaving }: { readonly name: string; readonly leaving: string },
   on: string,

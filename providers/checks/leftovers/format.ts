@@ -1,11 +1,11 @@
-/** The leftovers as sentences, bounded in number: one sentence covers the same file on many hosts. */
+/** Formats the leftovers as a limited number of sentences. One sentence covers the same file on many hosts. */
 import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 
-/** The hosts, files and objects that could not be searched; one line each. */
+/** Returns one line for each host, file or object that could not be searched. */
 export function unsearchedPlaces(world: World): string[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
@@ -24,17 +24,16 @@ export function unsearchedPlaces(world: World): string[] {
   return all.length <= 12 ? all : [...all.slice(0, 12), `${all.length - 12} more`];
 }
 
-/** The most sentences that are shown. */
 const mostNamed = 20;
 
-/** A file that refers to several leaving hosts is one place, with the lines of all of them. */
+/** Merges the findings for a file that refers to several leaving hosts into one finding with all their lines. */
 const mergeByPlace = (some: readonly Finding[], say: (outcome: FindingOutcome) => string): Finding[] =>
   [...groupBy(some, ({ on, what, outcome }) => `${on}\0${what}\0${say(outcome)}`).values()].map((same) => ({
     ...same[0],
     lines: [...new Set(same.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
   }));
 
-/** One sentence for a place on all its hosts: `/etc/hosts:7 on master-0, master-1: delete the line …`. */
+/** Returns one sentence for each place, such as `/etc/hosts:7 on master-0, master-1: delete the line …`. */
 export function findingsInWords(some: readonly Finding[], say: (outcome: FindingOutcome) => string): string[] {
   const groups = new Map<string, { what: string; on: string[]; say: string }>();
   for (const finding of mergeByPlace(some, say)) {

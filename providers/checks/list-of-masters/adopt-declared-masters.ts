@@ -1,4 +1,4 @@
-/** A newly declared master must work as one already: with a Node, an endpoint, and a place in the pools. */
+/** Checks that a newly declared master already works: it needs a Node, an API endpoint and its load balancer entries. */
 import {
   adoptedMasters,
   allWithRole,
@@ -21,9 +21,9 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 
-/** Only new masters are checked; later drift is reported by the resources. */
+/** Only new masters are checked here. The resources report later drift. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
-  // if no API is ready, another refusal says so
+  // If no API is ready, another check reports that.
   const isSilent = stayingMasters(change).every((name) => brokenHosts(world, change).api.has(name));
   const unasked = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
   const clusterGone = (isSilent ? [] : unasked).map(
@@ -35,7 +35,7 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   return {
     refusals: fresh.flatMap((name) => [...refuseIncomplete(name, world, change)]),
     passing: clusterGone,
-    // a retirement puts the counts right
+    // A retirement corrects the counts, so they are reported only if no host leaves.
     notes: noHostLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
@@ -68,7 +68,7 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
   }
 }
 
-/** A scale-up may have left this undone, and no step does it. */
+/** A scale-up may have skipped flannel on the new master, and this program does not set it up. */
 function missingFlannel(name: string, { hosts }: World, change: Change): string[] {
   const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
   return isReachable(hosts[name]) && !hasFlannel(name) && stayingMasters(change).some(hasFlannel)
@@ -76,7 +76,7 @@ function missingFlannel(name: string, { hosts }: World, change: Change): string[
     : [];
 }
 
-/** After a scale-up, or a rejoin that the state does not know of. */
+/** A master can be missing from [etcd] after a scale-up, or after a rejoin that the state does not know about. */
 function missingFromEtcdGroup(name: string, world: World, change: Change): string[] {
   const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
@@ -101,7 +101,7 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
     yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${isEtcdApart(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
 }
 
-/** Notes the Node of each new or leaving master whose Node has another name. */
+/** Adds a note for each new or leaving master whose Node name differs from its declared name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);

@@ -1,4 +1,4 @@
-/** Which newly declared masters are completed by this change: their scale-up has left them out of pools or lists. */
+/** Decides which newly declared masters must be added to the pools or host lists that their scale-up missed. */
 import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
 import {
   type Operation,
@@ -14,16 +14,13 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** Would completing the master take such a step? Doubt counts as yes. */
+/** Checks whether adopting the master needs a matching step. A plan that cannot be computed counts as needing one. */
 export function lacksCompletion(name: string, world: World, change: Change, counts: (step: Step) => boolean): boolean {
   const alone = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
   return clusterPlans(change).some((plan) => undefinedIfRefused(() => plan(world, alone))?.some(counts) ?? true);
 }
 
-/**
- * Adopting a whole cluster changes nothing, and is not an operation.
- * @param returns the masters that come back instead
- */
+/** Skips the masters in `returns`, and the first run: adopting a whole cluster changes nothing and needs no operation. */
 export function decideAdoptions(situation: DecisionInput, returns: Operations<"master">): Operations<"master"> {
   const { ledger, world, change, isFirstRun, newId } = situation;
   return mapValues(change.settings.masters, ({ address }, name): Operation<"master"> | undefined => {
@@ -33,7 +30,7 @@ export function decideAdoptions(situation: DecisionInput, returns: Operations<"m
       lacksCompletion(name, world, change, counts)
         ? { ...adoption, state: "open" }
         : settleOperation(adoption, situation);
-    // a disabled server may be an administrator's doing, and so may a restart that is due before any edit of ours
+    // Only edits count. A disabled server, or a restart that was already pending, may be an administrator's change.
     if (lines?.master === undefined)
       return advance(
         { id: newId("master", name), address, roles: masterRoles, state: "open", direction: "in", source: "scale-up" },

@@ -1,4 +1,4 @@
-/** Refused changes of the list: a new address, and a retired master elsewhere. */
+/** Refuses invalid edits to the list of masters: a changed address, or a retired master that cannot return. */
 import { type Ledger, type Removal, removalsOn } from "../../engine/ledger/ledger.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
@@ -27,7 +27,7 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   return { refusals };
 };
 
-/** A retired master comes back only at its own address, as it was left. Any other refusal would only follow from this one. */
+/** A retired master can return only at its old address and unchanged. Any other refusal would be a side effect. */
 export function refuseDeclaredAgain(
   world: World,
   change: Change,
@@ -51,7 +51,7 @@ export function refuseDeclaredAgain(
   });
 }
 
-/** Another master was set up at the retired one's address. The old line must not become that master's. */
+/** Refuses to declare a retired master's name for a different master that was installed at the same address. */
 function refuseOtherMaster(
   name: string,
   { address, left, inherited }: Removal,
@@ -59,14 +59,14 @@ function refuseOtherMaster(
   stored: Ledger,
 ): Refusal[] {
   const [was, is] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
-  // the first releases did not store the name of a Node
+  // The first releases did not store Node names.
   if (inherited === true || is === was || is === name || stayingHosts(change)[name]?.address !== address) return [];
   const other = escapeControls(is);
   const text = `${name} was retired ${retiredWhen(left)}, and its address now belongs to another master, the Node ${other}. Take that line out, and declare that master under its own name: \`${other}: { address: ${address} }\``;
   return [new Refusal("declared-again", text, { about: name })];
 }
 
-/** Judged by the etcd member if the host had one, since a Node may register itself again. */
+/** Goes by the etcd member if the host had one, because a deleted Node may register itself again. */
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const view = stayingEtcd(world, change);
   if (view === undefined || matchingMembers(name, change, view.etcd.members).length > 0) return false;

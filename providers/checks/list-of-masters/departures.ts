@@ -1,9 +1,9 @@
 /**
- * Who leaves by this change, and who has left for good. Machines, names and addresses are used again, so neither a
- * missing line nor a begun retirement proves that the host at the old address is still that master.
- * - a declared host's name or address is never removed on behalf of a leaving one
- * - a master is known by its etcd member, its Node and its machine id, as the last `up` saw them
- * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
+ * Decides which masters leave in this change, and which have left permanently. Machines, names and addresses are
+ * reused, so the host at a retired master's address may be a different host by now.
+ * - The name or address of a declared host is never removed because a leaving host had it too.
+ * - A master is identified by its etcd member, its Node and its machine id, as seen at the last `up`.
+ * - A host that the cluster no longer knows is only removed from the files that list it as a master.
  */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
@@ -48,13 +48,13 @@ import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";
 
 export interface Retirements {
-  /** Those of this run, and the latest operation of every other master. */
+  /** The retirements of this run, and the latest operation of every other master. */
   readonly operations: Operations<"master">;
-  /** The masters that were judged: deleted lines, and begun retirements that the cluster still shows. */
+  /** The masters that were evaluated: deleted lines, and unfinished retirements that the cluster still shows. */
   readonly candidates: ClusterHosts;
-  /** @see Decision.named */
+  /** Leaving masters that the cluster no longer knows, with the places that still list them as masters. */
   readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
-  /** @see Decision.over */
+  /** Masters that are no longer touched, each with the reason. */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
 }
@@ -65,7 +65,7 @@ type DepartureVerdict =
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-/** @param survey has the begun retirements as leaving only if the cluster still lists their hosts */
+/** In `survey`, a host with an unfinished retirement counts as leaving only if the cluster still lists it. */
 export function decideRetirements(situation: DecisionInput, survey: Change): Retirements {
   const { ledger, world, isFirstRun } = situation;
   const { settings } = survey;
@@ -101,7 +101,7 @@ export function decideRetirements(situation: DecisionInput, survey: Change): Ret
 function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Removal {
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
-  // a return that is given up may not have put the labels and egress IPs back yet
+  // An abandoned return may not have restored the labels and egress IPs yet.
   const unrestored = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
   const { marks } = unrestored ?? node ?? {};
   const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
@@ -122,9 +122,9 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
 }
 
 /**
- * If a master of the state has left without this state's doing, the state is outdated. Another missing line may then
- * just be forgotten, so no working master or node is retired for it.
- * @param nodes those whose lines were deleted, and that have their Nodes
+ * If the state lists a master that was retired without this state, the state is outdated. Other lines may then be
+ * missing from the configuration by mistake, so no working master or node is retired.
+ * @param nodes the nodes whose lines were deleted and whose Node objects still exist
  */
 export function refuseOldState(
   { candidates, named, over }: Retirements,
@@ -158,18 +158,18 @@ function judgeDeparture(name: string, { ledger, world, change }: DecisionInput):
   const before = linesIn(ledger, "master");
   const isNow = name in before;
   const trace = clusterTraceOf(name, world, change);
-  // a retirement ends the API before the member and the Node go: one that serves without them was switched on again
+  // A retirement stops the API before it removes the member and Node. An API that serves without them was restarted.
   const works =
     trace.members.length > 0 || (trace.serves && isNow) || (trace.node !== undefined && trace.node.master !== false);
   const other =
     differenceFromLastUp(trace, known, world.hosts[name]) ?? (isNow ? undefined : memberAddedSince(trace, known));
   const taker = successorOf(name, change) ?? declaredOnMachine(world, change, known.machine);
   if (taker !== undefined) {
-    // the list of masters itself is wrong, and refused as such
+    // The list of masters itself is invalid, and another check refuses it.
     if (taker.role === "masters" && isNow && taker.name in before) return { is: "leaving" };
     const now = taker.name === name ? "it" : `${taker.by} now belongs to ${taker.name}, which`;
     const why = `${name} has left, and ${now} is declared below openshift-masters:${taker.role}: nothing of that is touched`;
-    // a changed identity shows that a new master has taken the old place
+    // A changed identity shows that a new master has replaced the old one.
     if (other !== undefined || !works || (taker.role === "masters" && !isNow)) return { is: "over", why };
     return {
       is: "refused",
@@ -193,11 +193,11 @@ function judgeDeparture(name: string, { ledger, world, change }: DecisionInput):
     return { is: "over", why };
   }
   const at = footholdsOf(name, world, change);
-  // once it has left for good, a mention of its name may mean a successor
+  // After a master has left permanently, its name in a file may refer to a successor.
   return isNow || at.length > 0 || isInMemberLists(name, world, change) ? { is: "named", at } : { is: "over", why: "" };
 }
 
-/** Files of hosts that stay have it among the members of etcd. */
+/** Checks whether files on the remaining hosts still list the host as an etcd member. */
 const isInMemberLists = (name: string, world: World, change: Change): boolean => {
   const leaves = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
   return change.removals.some(
@@ -209,17 +209,16 @@ const isInMemberLists = (name: string, world: World, change: Change): boolean =>
   );
 };
 
-/** What is not as it was at the last `up`. */
 interface HostDifference {
-  /** The risks that accept this for a staying host; empty if none is needed. */
+  /** The risks to acknowledge to accept this difference on a remaining host. Empty if none is needed. */
   readonly risks: readonly IdentityKind[];
   readonly text: string;
 }
 
 /**
- * What shows that this is not the host of the last `up`. Member ids are never reused: while its member is there, the
- * Node is its own too, unless another machine's kubelet has taken that over. A machine that merely answers at its
- * address is then not part of the cluster, and is left alone (`foreign-machines.ts`).
+ * Finds evidence that this is not the host that the last `up` saw. Member ids are never reused, so while the host's
+ * member exists, its Node is the same too, unless another machine's kubelet has taken the Node over. A machine that
+ * only has the same address is then not part of the cluster, and is not touched (see `foreign-machines.ts`).
  */
 function differenceFromLastUp(
   { members, node }: ClusterTrace,
@@ -241,7 +240,7 @@ function differenceFromLastUp(
   return { risks: [], text };
 }
 
-/** A member that the host did not have when its retirement began belongs to a master that was set up since. */
+/** If the host had no etcd member when its retirement began, a member now belongs to a master installed since then. */
 const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
   member === undefined && members.length > 0
     ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
@@ -249,7 +248,7 @@ const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): Host
 
 const timeInWords = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
 
-/** The declared master that runs on this machine, under another name and address. */
+/** Finds a declared master that runs on this machine under another name and address. */
 function declaredOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
   const name = stayingMasters(change).find((master) => {
     const facts = world.hosts[master];
@@ -258,7 +257,6 @@ function declaredOnMachine(world: World, change: Change, machine: string | undef
   return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine ?? ""}` };
 }
 
-/** Refuses a leaving host whose name or address belongs to a declared one. */
 export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
   leavingHostNames(change).flatMap((name) => {
     const taker = successorOf(name, change);
@@ -288,7 +286,7 @@ const refuseMoved = (name: string, taker: Successor): Refusal =>
     { about: name },
   );
 
-/** A Node that is no master and has its name or address. */
+/** Finds a Node that is not a master and now has the retired master's name or address. */
 const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
   node ??
   (isReachable(cluster)

@@ -1,4 +1,4 @@
-/** May an empty machine become a master again, from that master's archive? */
+/** Checks whether a master can be restored from its archive onto an empty machine. */
 import { etcdRefusals } from "../../actions/etcd/health.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
@@ -15,11 +15,10 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 import { changedRiskOf } from "../host-identities.ts";
 
-/** What is left where a master cannot come back. */
 export const scaleUpInstead =
   "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)";
 
-/** An empty machine gets the cluster's keys only once a person has named it by its id. */
+/** An empty machine gets the cluster's keys only after the user has acknowledged its machine id. */
 function refuseUnconfirmed(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
   const empty = `${name} (${address}) is an empty machine, without master-config.yaml and manifests`;
   if (!/^[0-9a-f]{32}$/.test(machineId))
@@ -33,13 +32,13 @@ function refuseUnconfirmed(name: string, address: string, { identity: { machineI
   return new Refusal("machine-empty", text, { about: name, risks: [risk] });
 }
 
-/** Masters whose machines are empty, and not acknowledged or without an archive. Any other refusal would follow. */
+/** Refuses empty machines that are not acknowledged or have no archive. Any other refusal would be a side effect. */
 export function refuseEmptyMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
   const staying = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     const isEmpty = facts !== undefined && isEmptyMachine(facts) && facts.nodeService?.active !== true;
     const { members, node } = clusterTraceOf(name, world, change);
-    // without a state, only the cluster can show that this host was a master
+    // Without a state, only the cluster can show that this host was a master.
     const wasMaster = before === undefined ? members.length > 0 || node?.master === true : before[name] === address;
     return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
   });
@@ -60,7 +59,7 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
   return [...staying, ...returning];
 }
 
-/** Its kubelet would register a Node of that name, after the member has joined. */
+/** With a different host name, the kubelet would register the wrong Node after the etcd member has already joined. */
 function refuseOtherName(name: string, world: World, change: Change): Refusal[] {
   const identity = ifReachable(world.hosts[name])?.identity;
   if (identity === undefined || identity.hostname === "") return [];
@@ -70,9 +69,9 @@ function refuseOtherName(name: string, world: World, change: Change): Refusal[] 
   return [new Refusal("return-other-name", text, { about: name })];
 }
 
-/** What the machine lacks, whether the old one is really dead, and whether its member may go. */
+/** Checks the new machine's packages and images, that the old machine is off, and that the old member can be removed. */
 export function judgeNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
-  // other checks report what is wrong with the members that stay
+  // Other checks report problems with the remaining members.
   const isJudged = lostMemberOf(name, world, change) !== undefined && brokenHosts(world, change).etcd.size === 0;
   const member = { refusals: isJudged ? etcdRefusals(world, losingMember(name, change)) : [] };
   const archive = pendingArchive(name, world);

@@ -1,4 +1,4 @@
-/** A master that comes back with old keys would break the other masters too. */
+/** Compares a returning master with the others, because a master with outdated keys would break them too. */
 import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
@@ -21,7 +21,7 @@ export function judgeAgainstPeers(
 ): Partial<PreflightResult> {
   const { profiles } = world;
   if (profiles === undefined) return {};
-  // the API of a half-retired master may never have stopped, and then its return changes nothing for the others
+  // If the API of a half-retired master never stopped, its return changes nothing for the other masters.
   const startsApi = returningHosts(change)[name]?.wasOut === true || !facts.readiness.ready;
   const own = ifKnown(profiles[name]);
   const peers = mapValues(stayingAs(change, "master"), (_address, peer) => ifKnown(profiles[peer]));
@@ -31,7 +31,7 @@ export function judgeAgainstPeers(
     );
     const text = `${name} could not be compared with the other masters (${reasons.join("; ")})`;
     if (!startsApi) return { notes: [text] };
-    // other checks report a master that lacks its configuration, and why it cannot be restored
+    // Other checks report that the master's configuration is missing, and why it cannot be restored.
     if (facts.files.masterConfig === undefined && ifKnown(world.forReturn?.credentials[name]) === undefined) return {};
     return { refusals: [new Refusal("comparison-unanswered", `${text}: fix that first`, { about: name })] };
   }
@@ -56,7 +56,7 @@ export function judgeAgainstPeers(
   };
 }
 
-/** The Node is Ready without a serving certificate, and by default nobody approves the request for a new one. */
+/** The Node is Ready even without a serving certificate, and by default a request for a new one is not approved. */
 function expiredKubeletAdvice(name: string, { certificates }: MasterProfile, now: number): string[] {
   const [serving] = certificates[kubeletCertificatePaths.server] ?? [];
   if (serving === undefined || serving.expires > now) return [];

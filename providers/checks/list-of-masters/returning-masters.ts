@@ -1,4 +1,4 @@
-/** May a retired master come back? */
+/** Checks whether a retired master can return. */
 import { refuseEndingCertificates } from "../../actions/etcd/health.ts";
 import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
@@ -26,7 +26,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
 import { judgeAgainstPeers } from "./peer-differences.ts";
 
-/** It is not the machine that left. Any other refusal would follow from this one. */
+/** Refuses a returning host that is unreachable or is a different machine. Any other refusal would be a side effect. */
 export function refuseOtherReturn(world: World, change: Change): Refusal[] {
   return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
@@ -49,7 +49,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
     const [facts, like] = [ifReachable<MasterFacts>(world.hosts[name]), ifReachable<MasterFacts>(world.hosts[peer])];
     if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
     const host = { name, facts, peer, like, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
-    // other checks report what is wrong with the members that stay
+    // Other checks report problems with the remaining members.
     const rest = withoutLostMember(name, world, change);
     const members =
       host.hasEtcd && hasMember(name, rest, change) === false ? objectionsOfMembers(name, rest, change) : [];
@@ -70,7 +70,7 @@ interface ComparedHost {
   readonly name: string;
   readonly facts: MasterFacts;
   readonly hasEtcd: boolean;
-  /** A master that stays, and its facts. */
+  /** The remaining master to compare with. `like` holds its facts. */
   readonly peer: string;
   readonly like: MasterFacts;
 }
@@ -104,7 +104,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
     [masterPaths.etcdCa, hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
   ] as const;
   for (const [path, theirs, own] of authorities)
-    // the first hash is the file's, the others are of its certificates
+    // The first hash is of the whole file, and the others are of its individual certificates.
     if (!theirs.slice(theirs.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
       yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpInstead}`);
   for (const { message } of refuseEndingCertificates(name, facts, hasEtcd, true))
@@ -118,7 +118,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
     );
 }
 
-/** The machine serves something else by now; a static pod that a killed run has just switched off ends by itself. */
+/** Another service may use the ports by now. It may also be a static pod that is still stopping after a killed run. */
 function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
   const ports = {
     [apiPod.manifest]: facts.apiPort,
@@ -136,7 +136,7 @@ function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
     });
 }
 
-/** Its images of which the other master has only another version, as after an upgrade. */
+/** Returns pairs of images for which the other master has a different version, for example after an upgrade. */
 function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
   const theirs = imagesOf(like.manifests);
   return imagesOf(facts.manifests).flatMap((image) => {

@@ -1,9 +1,9 @@
 /**
- * Which masters come back by this change.
- * - a line brings a master back only if this state retired it, at that address, and it has not become a plain node
- * - a declared master whose machine is empty comes back only if that machine's id is acknowledged
- * - one that was reinstalled by openshift-ansible, or that its retirement has left whole, is adopted instead
- * - a return goes on until its end is recorded; once the Node is restored, nothing more is done on the host itself
+ * Decides which masters return in this change.
+ * - A master returns only if this state retired it at the same address, and it has not become an ordinary node.
+ * - A declared master whose machine is empty is restored only if that machine's id is acknowledged.
+ * - A master that openshift-ansible reinstalled, or that its retirement left intact, is adopted instead.
+ * - A return continues until it is recorded as finished. Once the Node is restored, the host is not changed any more.
  */
 import { hasEtcdManifest, isEmptyMachine, isManifestDisabled } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
@@ -34,7 +34,7 @@ import { hasLeftCluster } from "./changed-list.ts";
 
 type Returns = Readonly<Record<string, ReturnOperation>>;
 
-/** The returns that have work on the host itself. */
+/** Decides the returns that still have steps to run on the host itself. */
 export const decideReturns = (situation: DecisionInput): Returns =>
   mapValues(situation.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = situation.ledger.hosts[name] ?? {};
@@ -46,7 +46,7 @@ export const decideReturns = (situation: DecisionInput): Returns =>
     return isEmpty(name, situation) ? onEmptyMachine(name, resumed, situation) : resumed;
   });
 
-/** The unfinished returns that have at most the lists and pools left to do. */
+/** Decides the unfinished returns for which only host lists and load balancer pools may still need updating. */
 export const decideLateReturns = (situation: DecisionInput, early: Returns): Returns =>
   mapValues(situation.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = situation.ledger.hosts[name]?.operations?.master;
@@ -61,7 +61,7 @@ export const decideLateReturns = (situation: DecisionInput, early: Returns): Ret
     return { ...last, state: "waiting" };
   });
 
-/** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
+/** Checks whether the last step on the host is done. Later changes to the host or its Node are the administrator's. */
 const isLate = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
@@ -70,7 +70,7 @@ function isEmpty(name: string, { world }: DecisionInput): boolean {
   return facts !== undefined && isEmptyMachine(facts);
 }
 
-/** A retired or half-retired master whose line is back. */
+/** Decides the return of a retired or half-retired master that is declared again. */
 function reverse(name: string, retirement: Removal, situation: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change } = situation;
   const { identity = {} } = ledger.hosts[name] ?? {};
@@ -107,12 +107,12 @@ function newReturn(name: string, address: string, hadMember: boolean, situation:
   };
 }
 
-/** A master that was never retired; undefined unless its machine is empty and acknowledged. */
+/** Restores a master that was never retired. Returns undefined unless its machine is empty and acknowledged. */
 function replaceLostMachine(name: string, address: string, situation: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change, isFirstRun } = situation;
   if (!isEmpty(name, situation) || confirmedMachine(name, world, change) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
-  // without a state, only the cluster can show that this host was a master
+  // Without a state, only the cluster can show that this host was a master.
   if (isFirstRun && members.length === 0 && node?.master !== true) return undefined;
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const earlier = isReturn(last) ? last : undefined;
@@ -128,7 +128,7 @@ function replaceLostMachine(name: string, address: string, situation: DecisionIn
   return onEmptyMachine(name, operation, situation);
 }
 
-/** It is the new machine's only once that one's id is acknowledged. Any member in its place has lost its data. */
+/** The new machine's id is stored only once it is acknowledged. Any existing etcd member of the host has lost its data. */
 function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, world, change).members;
   const machine = confirmedMachine(name, world, change) ?? operation.machine;
@@ -143,7 +143,7 @@ function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionIn
   return masterRoles.filter((role) => role !== "etcd" || needsMember);
 }
 
-/** The cluster has it, but not as the member, Node and machine that were to leave. */
+/** Checks whether the host is in the cluster with a different member, Node or machine than the retirement recorded. */
 function isReinstalled(name: string, was: Identity, { world, change }: DecisionInput): boolean {
   if (isTraceUnknown(world, change)) return false;
   const { members, node } = clusterTraceOf(name, world, change);
@@ -152,7 +152,7 @@ function isReinstalled(name: string, was: Identity, { world, change }: DecisionI
   return isOtherNode || describeMachineChange(node?.machine ?? "", was.machine) !== undefined;
 }
 
-/** A master without a member was retired while it was dead, and its kubelet has made a new Node. No playbook ran. */
+/** Detects a master without a member that was retired while it was down, and whose kubelet then registered a new Node. */
 function hasRegisteredAgain(name: string, was: Identity, situation: DecisionInput): boolean {
   const { world, change } = situation;
   const facts = ifReachable(world.hosts[name]);
@@ -161,7 +161,7 @@ function hasRegisteredAgain(name: string, was: Identity, situation: DecisionInpu
   return isReinstalled(name, was, situation) && [apiPod.manifest, controllersPod.manifest].some(isDisabled);
 }
 
-/** Everything that a retirement stops on the host is running, and the host gets pods and traffic. */
+/** Checks that everything a retirement would stop is running, and that the host receives pods and traffic. */
 function isInService(name: string, situation: DecisionInput): boolean {
   const { world, change } = situation;
   const facts = ifReachable(world.hosts[name]);
@@ -180,7 +180,7 @@ export const isDisabledInPools = (name: string, { world, change }: DecisionInput
     (balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, name)) === true,
   );
 
-/** A pool, the inventory or a list on another host lacks the master. Doubt counts as yes. */
+/** Checks whether a pool, the inventory or a list on another host lacks the master. Returns true if that is unclear. */
 export function isMissingFromLists(name: string, { world, change }: DecisionInput): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
   return (

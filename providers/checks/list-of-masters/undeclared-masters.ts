@@ -1,4 +1,4 @@
-/** Masters that the cluster names and nobody declares. */
+/** Checks masters that appear in the cluster but are not declared in the configuration. */
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../engine/model/change-hosts.ts";
 import type { PreflightResult, PreflightCheck } from "../../engine/model/check-result.ts";
@@ -18,9 +18,9 @@ import {
 } from "./undeclared/verdicts.ts";
 
 /**
- * At adoption each undeclared master is refused, noted, or retired. Later it gets a note: an outdated state cannot
- * finish what another one began. So does a retired master that is named again. An undeclared member of etcd is
- * refused then, here or by `checkMembers`.
+ * In the first run, each undeclared master is refused, noted or retired. Later runs only add a note, because an
+ * outdated state cannot finish what another state began. A retired master that reappears also gets a note. An
+ * undeclared etcd member is always refused, here or by `checkMembers`.
  */
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
   if (before !== undefined) return judgeUnknownToState(world, change, before);
@@ -44,7 +44,7 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
   };
 };
 
-/** Ids of the members that this check refuses, so that no other check does. */
+/** Returns the ids of the etcd members that this check refuses, so that other checks do not refuse them again. */
 export const membersReported = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
   const reported =
     before === undefined
@@ -58,13 +58,13 @@ export const membersReported = (world: World, change: Change, before: HostAddres
 const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
   sightings.filter(({ place }) => place === "member").map(({ detail }) => detail);
 
-/** Ids of the undeclared members that are removed once the `host-gone` that this check offers is acknowledged. */
+/** Returns the ids of the undeclared members that would be removed if the user acknowledged the offered `host-gone`. */
 export const membersOfferedAsGone = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
   (before === undefined ? judgeUndeclared(world, change) : [])
     .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
     .flatMap(({ undeclared }) => memberIdsOf(undeclared));
 
-/** Masters that the cluster names and neither configuration nor state has; for a retired one, a member is enough. */
+/** Finds masters that neither the configuration nor the state lists. A retired master counts even if it only runs etcd. */
 const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>
   undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master"), ...returningMasters(change) }).filter(
     (undeclared) =>
@@ -73,13 +73,12 @@ const unknownMasters = (world: World, change: Change, before: HostAddresses): Un
 
 const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
 
-/** The name under which it left; where only its address is seen, by that. */
+/** Returns the name under which the host was retired. If only its address is known, the address is matched. */
 const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): string | undefined =>
   name === ""
     ? Object.entries(retiredMasters(change)).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
     : Object.entries(retiredMasters(change)).find(([retiredName]) => retiredName === name)?.[0];
 
-/** @param before the masters of the last `up` */
 function judgeUnknownToState(
   world: World,
   change: Change,
@@ -106,7 +105,7 @@ const neverKnownNote = (undeclared: UndeclaredHost): string =>
   `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${sightingsInWords(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
   "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
 
-/** The message for a retired master that is named again, with the remedy for the places that name it. */
+/** Returns the message for a retired master that has reappeared, with advice that depends on where it was found. */
 function namedAgainText(undeclared: UndeclaredHost, name: string, change: Change): string {
   const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
   const host = `${name} (${address})`;

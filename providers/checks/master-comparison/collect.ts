@@ -1,4 +1,4 @@
-/** Collects the profiles by which masters are compared. */
+/** Collects each master's profile (certificates, secrets and versions), so that the masters can be compared. */
 import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "../../cluster/master/configured-files.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
@@ -11,7 +11,7 @@ import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { awaitValues, filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../../formats/facts.ts";
 
-/** The static pods' images, and the pod and node images of the same release. */
+/** Returns the images of the static pods, and the `pod` and `node` images of the same release. */
 const comparedImages = (manifests: readonly string[]): string[] => [
   ...new Set(
     imagesOf(manifests).flatMap((image) => [
@@ -21,7 +21,7 @@ const comparedImages = (manifests: readonly string[]): string[] => [
   ),
 ];
 
-/** A master whose files are still to be restored gets the profile that it has afterwards. Never throws. */
+/** If a master's files are not restored yet, returns the profile that it will have after the restore. Never throws. */
 export function collectProfiles(
   session: FactSource,
   world: World,
@@ -45,7 +45,7 @@ export function collectProfiles(
   });
 }
 
-/** `world.profiles`, while a master is to return. */
+/** Collects `world.profiles` if a master is returning. */
 export async function collectReturnProfiles(
   session: FactSource,
   world: World,

@@ -1,4 +1,4 @@
-/** Compares masters with each other. What most of them have counts as current. */
+/** Compares the masters with each other. Whatever the majority of them has is considered current. */
 import { type FileItemName, type ItemName, comparedItems } from "../../cluster/master/configured-files.ts";
 import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
@@ -7,21 +7,20 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 type Profiles = Readonly<Record<string, MasterProfile>>;
 
-/** It has no hash of a file, so it may be shown. */
+/** A difference contains no file hashes, so it is safe to display. */
 export interface MasterDifference {
   readonly item: ItemName;
   readonly masters: readonly string[];
-  /** The masters that they differ from. */
   readonly peers: readonly string[];
   /** The files that differ, or the two versions. */
   readonly details: readonly string[];
-  /** The peers' files of this item, which belong together; empty for images and packages. */
+  /** All files of this item on the peers, which must be copied together. Empty for images and packages. */
   readonly files: readonly string[];
-  /** It breaks the cluster. */
+  /** True if the difference can break the cluster. */
   readonly harmful: boolean;
 }
 
-/** A file, a certificate of a bundle, or a version. Entries are compared by their values alone. */
+/** A file, a certificate in a bundle, or a version. Entries are compared only by `value`. */
 interface Entry {
   readonly label: string;
   readonly value: string;
@@ -30,7 +29,7 @@ interface Entry {
 
 interface Aspect {
   readonly item: ItemName;
-  /** Undefined leaves a master out of this comparison. */
+  /** Returns undefined to exclude a master from this comparison. */
   readonly entriesOf: (profile: MasterProfile) => Entry[] | undefined;
 }
 
@@ -45,7 +44,7 @@ function fileEntries(item: FileItemName, profile: MasterProfile): Entry[] {
   ];
 }
 
-/** Copying only the CA leaves the API with a client certificate from the old one. */
+/** If only the CA is copied, the API still has a client certificate that the old CA issued. */
 function foreignProxyClient({ files, certificates }: MasterProfile): Entry[] {
   const issuers = files.items["front-proxy-ca"].certificates.flatMap((path) => certificates[path] ?? []);
   return files.proxyClient.certificates.flatMap((label) => {
@@ -79,7 +78,6 @@ function aspectsOf(profiles: readonly MasterProfile[]): Aspect[] {
   ];
 }
 
-/** Masters that are equal in one aspect. */
 interface Group {
   readonly key: string;
   readonly masters: readonly string[];
@@ -87,7 +85,7 @@ interface Group {
   readonly profile: MasterProfile;
 }
 
-/** The largest group comes first. */
+/** Groups the masters that are equal in this aspect, with the largest group first. */
 function groupsOf({ entriesOf }: Aspect, profiles: Profiles): Group[] {
   const members = mapValues(profiles, (profile, name) => {
     const entries = entriesOf(profile);
@@ -125,14 +123,14 @@ function differenceBetween({ item }: Aspect, own: Group, peers: Group, now: numb
   };
 }
 
-/** Drift among running masters. @param now seconds since the epoch */
+/** Finds the drift between running masters. `now` is in seconds since the epoch. */
 export const findDifferences = (profiles: Profiles, now: number): MasterDifference[] =>
   aspectsOf(Object.values(profiles)).flatMap((aspect) => {
     const [largest, ...others] = groupsOf(aspect, profiles);
     return largest === undefined ? [] : others.map((group) => differenceBetween(aspect, group, largest, now));
   });
 
-/** If the peers are split evenly, the master may be like either side. @param now seconds since the epoch */
+/** If the peers are split evenly, the master may match either group. `now` is in seconds since the epoch. */
 export const compareWithPeers = (
   name: string,
   profile: MasterProfile,
@@ -148,7 +146,7 @@ export const compareWithPeers = (
     return isCurrent ? [] : differenceBetween(aspect, own, largest, now);
   });
 
-/** `master-2 differs from master-0, master-1 in the session secrets (…), which can mean that …`. */
+/** Example output: `master-2 differs from master-0, master-1 in the session secrets (…), which can mean that …`. */
 export function formatDifference(difference: MasterDifference, subject = difference.masters.join(", ")): string {
   const { item, masters, peers, details, harmful } = difference;
   const described = comparedItems[item];
@@ -157,7 +155,6 @@ export function formatDifference(difference: MasterDifference, subject = differe
   return `${subject} ${verb} from ${peers.join(", ")} in ${described.title} (${truncatedList(details, 3)})${harm}`;
 }
 
-/** How to make the masters equal to their peers. */
 export function formatDifferenceFix({ item, peers: [peer = ""], files }: MasterDifference): string {
   if (item === "image") return `pull the image that ${peer} has, by its digest`;
   if (item === "node-package") return `install the version that ${peer} has`;

@@ -1,4 +1,4 @@
-/** May these nodes leave? What holds for masters too is judged in `drain.ts` and `capacity.ts`. */
+/** Checks whether nodes can be retired. The checks that also apply to masters are in `drain.ts` and `capacity.ts`. */
 import { isRouterPod } from "../../actions/drain/capacity.ts";
 import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
@@ -21,7 +21,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { dispensablePools, judgeDispensablePools } from "../load-balancers.ts";
 
-/** Each must answer, and be able to end its pods; a member of etcd there is told. */
+/** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
   const cluster = ifReachable(world.cluster);
   if (cluster === undefined || cluster.unknown.length > 0) return {};
@@ -41,7 +41,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
   return mergeCheckResults([...judgements, { notes: keeps ? [kept] : [] }]);
 };
 
-/** Its Node was deleted, or has neither the name nor the address of its line. */
+/** Handles a host whose Node was deleted, or whose Node has neither the declared name nor the declared address. */
 function judgeWithoutNode(name: string, world: World): Partial<PreflightResult> {
   const identity = ifReachable(world.hosts[name])?.identity;
   const [node] = identity ? nodesCalledLike(identity, world) : [];
@@ -84,10 +84,7 @@ function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Par
   return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
 }
 
-/**
- * A pool in which a leaving node serves must keep a server that is UP. One that has only leaving hosts, nodes or
- * masters, can be given up with `lone-server`.
- */
+/** A pool with a leaving node must keep a server that is UP. If it has only leaving hosts, `lone-server` waives that. */
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   const dispensable = dispensablePools(world, change);
   const passing = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
@@ -103,7 +100,7 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   return { ...judgeDispensablePools(dispensable, change), passing };
 };
 
-/** Clients may reach a router by DNS, or through a load balancer whose pools are not ours to edit. */
+/** Clients may reach a router through DNS, or through a load balancer that this program does not manage. */
 export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, change) => {
   const routers = (ifKnown(room)?.pods ?? []).filter(isRouterPod);
   const isInPool = (name: string): boolean =>

@@ -1,8 +1,8 @@
 /**
- * Which nodes leave by this change.
- * - only with `retireNodes`, and only one whose line an earlier `up` has seen
- * - a line that is renamed, or moves to another list, retires nothing
- * - a retirement is for one Node: another of the same name, or at the same address, ends it
+ * Decides which nodes leave in this change.
+ * - A node is retired only if `retireNodes` is set and an earlier `up` has seen its line.
+ * - Renaming a line, or moving it to another list, does not retire the node.
+ * - A retirement applies to one specific Node. It is cancelled if another Node takes that name or address.
  */
 import { uncordonCommand } from "../../cluster/commands.ts";
 import type { DecisionInput } from "../../engine/ledger/decision.ts";
@@ -30,11 +30,11 @@ import { type NodeIndex, declaredNodesNow, nodeIdentity, nodeIndexOf } from "./k
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;
-  /** Of the declared nodes, and of those with an operation. */
+  /** The Node identity of each node that is declared or has an operation. */
   readonly bindings: NodeBindings;
-  /** The leaving nodes that still have their Nodes. */
+  /** The leaving nodes whose Node objects still exist. */
   readonly present: readonly string[];
-  /** Those of them whose lines were there at the last `up`. */
+  /** The nodes in `present` whose lines were deleted since the last `up`. */
   readonly deleted: HostAddresses;
   readonly refusals: readonly Refusal[];
   readonly notes: readonly string[];
@@ -43,7 +43,7 @@ export interface NodeDecision {
 
 type NodeVerdict =
   | { readonly is: "out"; readonly node: NodeBinding; readonly isPresent: boolean }
-  /** `superseded`: another host has its address, so the binding is kept in case the line comes back. */
+  /** `superseded` means that another host has the address. The binding is kept in case the line is added again. */
   | { readonly is: "forgotten" | "superseded"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
@@ -58,7 +58,7 @@ export function decideNodes(situation: DecisionInput): NodeDecision {
   const etcdHosts = linesIn(ledger, "etcd");
   const verdicts = mapValues(judged, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
-    // an etcd host or load balancer that was a node too has not moved
+    // If the node was already an etcd host or a load balancer too, its line has not moved to that list.
     const hadLineIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
     const taker = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
@@ -121,7 +121,7 @@ function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string
   });
 }
 
-/** Declared nodes whose Nodes are gone, and whose addresses other Nodes have. */
+/** Reports declared nodes whose Node is gone and whose address now belongs to another Node. */
 const staleLineNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
   Object.entries(declared).flatMap(([name, { node, address }]) => {
     const [tenant] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
@@ -129,7 +129,7 @@ const staleLineNotes = (declared: NodeBindings, index: NodeIndex | undefined): s
     return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(ownNodeName(tenant))} now: rename the line to that, or delete it`;
   });
 
-/** Every name and address of a declared host, and of a declared node's Node. */
+/** Indexes the declared hosts by all their names and addresses, including their Node names. */
 function declaredWords(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
   const words = declaredEntries(change).flatMap(([role, name, { address = name, sshAddress = name }]) =>
     [name, address, sshAddress, known[name]?.node ?? nodeNameOf(name, change)].map((word) => ({ word, name, role })),
@@ -143,9 +143,8 @@ function judgeNode(
   { ledger, world }: DecisionInput,
   index: NodeIndex | undefined,
 ): NodeVerdict {
-  // its line was there at the last `up`
   const isNow = ledger.hosts[name]?.operations?.node === undefined;
-  // other checks refuse a cluster that cannot be asked
+  // Other checks refuse the change if the cluster cannot be queried.
   if (index === undefined) return { is: "out", node: was, isPresent: isNow };
   const node = index.byName.get(was.node ?? name);
   const other = (why: string): NodeVerdict => {
@@ -175,7 +174,7 @@ function judgeNode(
   return other("its Node was registered anew since");
 }
 
-/** The group for which the host was set up after it had stopped being a node. */
+/** Returns the inventory group ([lb] or [nfs]) that the host is in, if it is no longer in [nodes]. */
 function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
   const isIn = (group: string): boolean =>
     isReachable(inventory) &&
@@ -184,7 +183,7 @@ function otherRoleInInventory(name: string, { address }: NodeBinding, { inventor
   return isIn("nodes") ? undefined : ["lb", "nfs"].find(isIn);
 }
 
-/** A line that comes back ends a retirement, and undoes nothing of it. */
+/** Lists what to undo manually. Adding a node's line back cancels its retirement, but does not undo any step. */
 function leftOfRetirement(name: string, was: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
   const node = index?.byName.get(was.node ?? name);
   if (index === undefined) return [];

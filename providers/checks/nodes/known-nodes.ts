@@ -1,4 +1,4 @@
-/** Who the declared nodes are: remembered at every `up`, since a deleted line tells nothing any more. */
+/** Matches declared nodes to Node objects. Every `up` stores the result, because it is needed after a line is deleted. */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { NodeBinding } from "../../engine/ledger/ledger.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
@@ -10,7 +10,6 @@ import { groupBy, mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { isAddress, ownLogInOf } from "../../formats/settings.ts";
 
-/** The cluster's Nodes by their own names, and by every name and address that they have. */
 export interface NodeIndex {
   readonly byName: ReadonlyMap<string, ClusterNode>;
   readonly at: (address: string) => readonly ClusterNode[];
@@ -19,7 +18,7 @@ export interface NodeIndex {
 const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
   [...new Set([address, ...addresses])].filter((word) => word !== "");
 
-/** Undefined where the cluster could not be asked. */
+/** Returns undefined if the cluster could not be queried. */
 export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
   if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
   const words = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));
@@ -30,7 +29,7 @@ export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | un
   };
 }
 
-/** What a state keeps of a Node. */
+/** Returns the fields of a Node that are stored in the state. */
 export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
   node: ownNodeName(node),
   created: node.created ?? 0,
@@ -39,8 +38,8 @@ export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBind
 });
 
 /**
- * A line's Node has its name, or else its short name or its address. A line that is bound keeps its binding when its
- * Node is gone: a Node with another name at that address is somebody else. No node is visited for this.
+ * Matches each declared node to a Node by its name, or else by its short name or address, without contacting it. An
+ * existing match is kept when the Node is gone, because another Node at that address is a different host.
  */
 export function declaredNodesNow(world: World, change: Change, before: NodeBindings): NodeBindings {
   const index = nodeIndexOf(world);

@@ -1,4 +1,4 @@
-/** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
+/** Checks for hosts that were replaced or dropped since the last `up`, and for unnecessary acknowledgements. */
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
 import {
   allWithRole,
@@ -28,8 +28,9 @@ import {
 const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
 
 /**
- * An address that now belongs to another machine is always refused. A replaced etcd member is refused for a removal
- * only. Both can be accepted for a staying host, never for a leaving one: its replacement would be retired instead.
+ * A different machine at a known address is always refused. A replaced etcd member is refused only if a host leaves.
+ * Both can be acknowledged for a remaining host, but not for a leaving host, whose replacement would be retired
+ * instead.
  */
 export function checkChangedHosts(world: World, change: Change, memory: LastUp): PreflightResult {
   const { known, before } = memory;
@@ -56,7 +57,7 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
         { about: name, risks: [forgottenBalancerRisk(name)] },
       ),
   );
-  // an acknowledgement that is left standing might let the next wrong host pass
+  // An acknowledgement that stays in the configuration might hide the next unexpected change.
   const needless = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) => {
       const risk = changedRiskOf(what, name);
@@ -82,10 +83,10 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
   };
 }
 
-/** Risks of one host's removal. */
+/** Matches the risks that apply to the removal of one host, and captures the host's name. */
 const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
-/** Such a risk does nothing for a staying host today, and would pass unnoticed on the day that it leaves. */
+/** These risks have no effect on a remaining host now, but would be accepted silently when that host is retired. */
 export const checkEarlyAcceptance: PreflightCheck = (_world, change) => ({
   notes: change.settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
@@ -105,7 +106,7 @@ interface ComparedIdentity {
 
 function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
   if (was === undefined || is === undefined || was === is) return [];
-  // a master that only loses its member stays, so its new machine can be accepted
+  // A master that only leaves etcd stays in the cluster, so its new machine can be acknowledged.
   const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
@@ -134,7 +135,7 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
   return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
 }
 
-/** How to retire the machine that has replaced a master. @param what the changes to acknowledge for it */
+/** Explains how to retire the machine that has replaced a master. `kinds` lists the changes to acknowledge. */
 export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
   const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;

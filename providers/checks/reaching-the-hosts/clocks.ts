@@ -1,4 +1,4 @@
-/** Clocks of masters and hosts of etcd that are wrong. */
+/** Checks the clocks of the masters and the etcd hosts. */
 import type { ClockDifference } from "../../cluster/host/facts.ts";
 import { allWithRole } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
@@ -8,12 +8,12 @@ import { isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /**
- * Seconds by which clocks may differ. Synchronised hosts are within one second; from five minutes on, new certificates
- * are not valid yet and backups sort wrongly. A minute is far from both, and from the error that a slow answer causes.
+ * In seconds. Synchronized clocks differ by less than a second. At five minutes, new certificates are not yet valid and
+ * backups sort in the wrong order. One minute is far from both, and well above the error from a slow response.
  */
 export const mostClockDifference = 60;
 
-/** A refusal if a host leaves, otherwise a note. The uncertainty of a slow answer counts in the host's favour. */
+/** A wrong clock is refused if a host leaves, and is otherwise a note. Skew that a slow response may explain is ignored. */
 export const checkClocks: PreflightCheck = (world, change) => {
   const wrong = wrongClocks(world, change);
   if (noHostLeaves(change)) return { notes: wrong.map(({ text }) => text) };

@@ -1,4 +1,4 @@
-/** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
+/** Remaining hosts must be reachable and healthy. A leaving host must be reachable, unless it is acknowledged as gone. */
 import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
@@ -29,7 +29,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   ]),
   passing: stayingMasters(change).flatMap((name) => {
     const facts = world.hosts[name];
-    // a master whose etcd is ill is refused for that
+    // A master with an unhealthy etcd member is already refused for that reason.
     if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
     return new Refusal(
       "api-not-ready",
@@ -70,7 +70,7 @@ function* refuseStayingHost(
   yield* refuseSharedMachine(world, name, change);
 }
 
-/** Two names with one machine id. Of two staying hosts, the first in the alphabet reports the pair. */
+/** Refuses two hosts with the same machine id. If both remain, the pair is reported once, under the first name. */
 function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
   const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
   const staying = stayingAs(change, "master", "etcd");
@@ -113,7 +113,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
 
 /**
  * A running API keeps its address in the `kubernetes` service, so the retirement would fail halfway. The cluster needs
- * up to 40 s to notice that a machine is off.
+ * up to 40 seconds to notice that a machine is off.
  */
 function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
   if (!isAcknowledgedGone(name, world, change)) return [];
@@ -123,7 +123,7 @@ function refuseStillRunning(name: string, world: World, change: Change): Refusal
   return [new Refusal("gone-host-running", text, { about: name })];
 }
 
-/** A host that was retired earlier need not answer any more, once neither etcd nor the cluster knows it. */
+/** Checks whether etcd or the cluster still refers to the host. If not, a retired host does not have to be reachable. */
 export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
@@ -134,7 +134,7 @@ export function isStillNamed(name: string, world: World, change: Change, before:
   return name in (before ?? {}) && isLeftInCluster(world, withLeaving(change, asMasters({ [name]: address })));
 }
 
-/** One cause, such as the key or the link, keeps all hosts silent; any other refusal would follow from it. */
+/** If all hosts are unreachable for the same reason, such as a wrong SSH key, only that reason is reported. */
 export function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
   const hosts = [...stayingMasters(change).map((name) => world.hosts[name]), ...Object.values(world.balancers)];
   const causes = new Set(hosts.map((facts) => (facts === undefined || isReachable(facts) ? "" : facts.unreachable)));

@@ -1,4 +1,4 @@
-/** Addresses that lead to the wrong host. They are reported alone: the remedies of other refusals would do harm. */
+/** Refuses addresses that point to the wrong host. Other refusals are then hidden, because their advice would do harm. */
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
 import {
@@ -20,11 +20,10 @@ import { Refusal } from "../../formats/text/refusal.ts";
 
 const isSameAddress = (a: string, b: string): boolean => canonicalAddress(a) === canonicalAddress(b);
 
-/** The address of a host's Node; empty without one. */
 const nodeAddressOf = ({ nodes }: ClusterFacts, name: string): string =>
   nodes.find((node) => node.name === name)?.address ?? "";
 
-/** The answering host has the name of another declared host or Node: each would get the other's steps. */
+/** Refuses a host that has the name of another declared host or Node, because each would get the other's steps. */
 export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change): Refusal[] {
   const { settings } = change;
   const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
@@ -34,7 +33,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
     if (!isReachable(facts)) return [];
     const fits = (other: string): boolean => hasHostName(facts.identity, other);
     if ([name, nodeNameOf(name, change)].some(fits)) return [];
-    // without a Node of its own name it may be any of them
+    // If no Node has the declared name, any Node may be this host's own, so Node names are not compared.
     const other = [...all, ...(nodes.has(name) ? nodes : [])].find(
       (candidate) => candidate !== name && fits(candidate),
     );
@@ -48,7 +47,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
   });
 }
 
-/** Several Nodes fit a host, and none has its name: to drain or delete one of them would be a guess. */
+/** If several Nodes match a host and none has its name, it is not safe to drain or delete any of them. */
 export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
   Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const nodes = possibleNodes(world, change, name);
@@ -63,7 +62,7 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
     );
   });
 
-/** A declared address belongs to another Node, or a leaving host's Node has a name that the state never learnt. */
+/** Refuses a declared address that belongs to another Node, and a leaving host whose Node name was never stored. */
 export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
   if (!isReachable(cluster)) return [];
 
@@ -96,7 +95,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
   return [...wrong, ...unlearnt];
 }
 
-/** The cluster does not know the declared address, and that master serves at another: an SSH network, or a typo. */
+/** Refuses a master that serves at a different address than the declared one, which may be an SSH address or a typo. */
 export function refuseUnknownAddresses({ cluster }: World, change: Change): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { nodes, endpoints } = cluster;

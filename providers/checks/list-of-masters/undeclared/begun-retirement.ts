@@ -1,4 +1,4 @@
-/** Has the retirement of an undeclared master begun? Only signs count that maintenance cannot explain. */
+/** Detects whether an undeclared master is half retired. Only evidence that maintenance cannot explain counts. */
 import type { ClusterNode } from "../../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { KeptFile } from "../../../cluster/host/kept-copies.ts";
@@ -14,10 +14,10 @@ import { addressPart } from "../../../formats/haproxy/servers.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import type { UndeclaredHost } from "./hosts.ts";
 
-/** Its API's manifest lies in `disabled/`: the first thing on the host itself that a retirement does. */
+/** Checks whether the API's manifest is in `disabled/`. A retirement moves it there early in its work on the host. */
 export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, apiPod.manifest);
 
-/** The haproxies whose API pool lacks this host's server line. */
+/** Returns the haproxy load balancers whose API pool has no server line for this host. */
 export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
   Object.entries(world.balancers).flatMap(([name, facts]) => {
     const isIn = sightings.some(({ place, at }) => place === "server" && at === name);
@@ -30,8 +30,8 @@ const hasPool = (facts: BalancerFacts, change: Change): boolean =>
   );
 
 /**
- * Load balancer → the kept copy which proves that a run of ours took this host out. Every run keeps copies, so the line
- * in a copy is not enough: the journal must show that this run retired the host.
+ * Returns, for each load balancer, the backup copy of its configuration which shows that this program removed the host.
+ * Every run keeps copies, so a line in a copy is not enough: the journal must show that the run retired the host.
  */
 export function copiesOfTakenOut(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
   const words = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
@@ -39,7 +39,7 @@ export function copiesOfTakenOut(undeclared: UndeclaredHost, world: World, chang
   const hasLeft = ({ left = [] }: KeptFile) =>
     left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
   const created = nodeOf(undeclared, world)?.created ?? 0;
-  // a master that was set up after that copy was kept has not been taken out since
+  // A copy that is older than the Node is about an earlier master, and does not count.
   const hasIt = (file: KeptFile) =>
     created <= file.at &&
     hasLeft(file) &&
@@ -57,13 +57,13 @@ export function copiesOfTakenOut(undeclared: UndeclaredHost, world: World, chang
 export const nodeOf = ({ name }: UndeclaredHost, world: World): ClusterNode | undefined =>
   isReachable(world.cluster) ? world.cluster.nodes.find((node) => node.name === name) : undefined;
 
-/** etcd has no member of it, and had one: masters without etcd exist. */
+/** Checks that the host has no etcd member but once had one. Some masters never run etcd. */
 export const hasLostMember = ({ sightings }: UndeclaredHost, host: MasterFacts): boolean =>
   !sightings.some(({ place }) => place === "member") && (host.etcdData || host.disabledPods.includes(etcdPod.manifest));
 
 /**
- * A run of ours took it out of a pool, or its API is disabled and it is missing from another place too. A cordoned
- * Node, a disabled server or a silent API alone may be an administrator's doing.
+ * A retirement has begun if this program removed the host from a pool, or if its API is disabled and it is missing from
+ * another place too. A cordon, a disabled server or a stopped API alone may be an administrator's change.
  */
 export function isRetirementBegun(
   undeclared: UndeclaredHost,

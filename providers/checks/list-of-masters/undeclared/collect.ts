@@ -1,4 +1,4 @@
-/** Looks at undeclared masters, and at the copies that earlier runs kept of the load balancers' files. */
+/** Collects facts from undeclared masters, and the backup copies that earlier runs made of load balancer files. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { FactSource } from "../../../engine/lifecycle/fact-access.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
@@ -6,7 +6,7 @@ import { filterKeys } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
 import { undeclaredToVisit } from "./verdicts.ts";
 
-/** The part `undeclared` of the world; nothing where every master is declared. Never throws. */
+/** Collects `world.undeclared`, or nothing if every master is declared. Never throws. */
 export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const wanted = undeclaredToVisit(world, change);
   if (Object.keys(wanted).length === 0) return {};

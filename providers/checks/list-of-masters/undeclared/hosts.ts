@@ -1,19 +1,18 @@
-/** Groups sightings into hosts: those that share a name or an address are the same host. */
+/** Groups the references to undeclared hosts by host. References that share a name or an address are the same host. */
 import { escapeControls, truncatedList } from "../../../formats/text/quote.ts";
 import type { Sighting } from "./sightings.ts";
 
-/** A host that the cluster names and nobody declares. */
+/** A host that appears in the cluster but is not declared. */
 export interface UndeclaredHost {
-  /** Its Node's name, or else the name in the inventory, in etcd or in files; empty if it has none. */
+  /** The Node name, or else the name in the inventory, in etcd or in a file. Empty if no name was found. */
   readonly name: string;
-  /** Every address that it is seen with. */
   readonly addresses: readonly string[];
   readonly sightings: readonly Sighting[];
 }
 
 const namePreference = ["node", "masters", "new", "server", "member", "etcd", "initial-cluster", "client-url"] as const;
 
-/** In the order in which they are seen first. */
+/** The hosts are returned in the order of their first appearance. */
 export function hostsBehindSightings(sightings: readonly Sighting[]): UndeclaredHost[] {
   let sets: Sighting[][] = [];
   for (const sighting of sightings) {
@@ -39,7 +38,7 @@ const isSameHost = (sighting: Sighting, other: Sighting): boolean =>
 const namesAt = (set: readonly Sighting[], place: Sighting["place"]): string[] =>
   set.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
-/** Why it cannot be told which host it is; empty: it can. */
+/** Returns the reasons why the host cannot be identified. The list is empty if it can be. */
 export function contradictions({ sightings, addresses }: UndeclaredHost): string[] {
   const several = (["node", "masters"] as const).flatMap((place) => {
     const names = [...new Set(namesAt(sightings, place))];
@@ -57,7 +56,7 @@ export function contradictions({ sightings, addresses }: UndeclaredHost): string
   ];
 }
 
-/** `192.168.55.21 in etcd and the cluster`. */
+/** Example output: `192.168.55.21 in the Nodes, the kubernetes service`. */
 const wordWithPlaces = (sightings: readonly Sighting[], word: string): string =>
   `${word} in ${sightingsInWords(sightings.filter(({ name, address }) => name === word || address === word))}`;
 
@@ -80,7 +79,7 @@ const placeDetail = ({ place, at, detail }: Sighting): string => {
   return place === "node" || place === "endpoint" ? "" : at;
 };
 
-/** `etcd (member 1f), the pool of lb-0 (master3, line 26), lb-1 (…), the inventory's [masters], [etcd]`. */
+/** Example output: `etcd (member 1f), the pool of lb-0 (master3, line 26), the inventory's [masters], [etcd]`. */
 export function sightingsInWords(sightings: readonly Sighting[]): string {
   const all = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
     const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];

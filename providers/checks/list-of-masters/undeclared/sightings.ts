@@ -1,4 +1,4 @@
-/** Finds every place in the cluster that names an undeclared host, by name or by address. */
+/** Finds every place in the cluster that refers to an undeclared host, by name or by address. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
@@ -18,26 +18,25 @@ import { clientUrls } from "../../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 
 /**
- * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters'
- * APIs. `endpoint`: of the kubernetes service. `masters`, `etcd`: groups of the inventory; `new`: its groups of hosts
- * that are being added. `client-url`, `initial-cluster`: text in the files of the masters that stay.
+ * `member` is an etcd member, `node` a Node with a master label, and `endpoint` an address of the kubernetes service.
+ * `server` is a haproxy line in the API's pool. `masters` and `etcd` are inventory groups, and `new` stands for the
+ * scale-up groups. `client-url` and `initial-cluster` are settings in the files of the remaining masters.
  */
 export type SightingPlace =
   "member" | "node" | "server" | "endpoint" | "masters" | "etcd" | "new" | "client-url" | "initial-cluster";
 
 export interface Sighting {
   readonly place: SightingPlace;
-  /** Which load balancer, master or group. */
+  /** The load balancer, master or inventory group where the reference was found. */
   readonly at: string;
-  /** As it is called there, in lower case; undefined where only an address is. */
+  /** The host's name in lower case. Undefined if the reference has only an address. */
   readonly name: string | undefined;
-  /** An IP address, in one spelling; undefined where only a name is. */
+  /** The IP address in canonical form. Undefined if the reference has only a name. */
   readonly address: string | undefined;
-  /** For messages: a member's id, a server line's number. */
+  /** Extra text for messages, such as a member id or a line number. */
   readonly detail: string;
 }
 
-/** `host` may be a name or an address. */
 const sightingAt = (
   place: SightingPlace,
   at: string,
@@ -55,7 +54,7 @@ const sightingAt = (
   };
 };
 
-/** Every sighting of a host that is none of `known`, by whichever of name and address there is. */
+/** Finds all references to hosts that match none of the `known` hosts by name or by address. */
 export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
   const all = { ...known, ...hostsOfStayingMembers(change) };
   const knownWords = new Set(
@@ -79,7 +78,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
   ].filter((sighting) => (sighting.name !== undefined || sighting.address !== undefined) && !isKnown(sighting));
 }
 
-/** What is not understood is refused elsewhere. */
+/** Ignores a file that cannot be parsed, because another check refuses it. */
 const sightingsOrNone = (ask: () => Sighting[]): Sighting[] => undefinedIfRefused(ask) ?? [];
 
 function etcdSightings(world: World, change: Change): Sighting[] {
@@ -99,7 +98,7 @@ function clusterSightings({ cluster }: World): Sighting[] {
   ];
 }
 
-/** Servers of the API in the very sections in which the declared masters' are. */
+/** Finds the API servers in the haproxy sections that list the declared masters. */
 function balancerSightings(name: string, facts: BalancerFacts, change: Change): Sighting[] {
   const api = stayingMasters(change).flatMap((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)));
   const ports = new Map(api.map(({ section, port }) => [section, port]));
@@ -127,7 +126,7 @@ function inventorySightings({ inventory }: World): Sighting[] {
   );
 }
 
-/** `openshift_ip` is the cluster's own; `ansible_host` may be a name, which tells nothing here. */
+/** Prefers `openshift_ip`, the address that the cluster uses. `ansible_host` is ignored unless it is an IP address. */
 function inventoryAddressOf({ resolved }: Inventories, name: string): string {
   const host = resolved.hosts.get(name);
   const values = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>

@@ -1,9 +1,9 @@
 /**
- * What adoption does with a master that the cluster names and nobody declares.
- * - it works, or may work: refused, since a master that was forgotten in the configuration is never retired
- * - its retirement has begun: it leaves by this first change, and the ordinary planners finish it
- * - it cannot be reached: the administrator decides, by `host-gone:<name>`
- * - it is being added, or cannot be identified: refused, or left alone if nothing of it runs
+ * Decides what the first run does with a master that appears in the cluster but is not declared.
+ * - If it works or may work, the run is refused. A master that was omitted by mistake is never retired.
+ * - If its retirement has begun, it leaves in this change, and the usual planners finish the retirement.
+ * - If it is unreachable, the administrator decides by acknowledging `host-gone:<name>`.
+ * - If it is being added or cannot be identified, the run is refused, unless the host is not active in the cluster.
  */
 import { masterPaths } from "../../../cluster/paths.ts";
 import { returningMasters, stayingAs } from "../../../engine/model/change-hosts.ts";
@@ -30,14 +30,13 @@ import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 
 export interface UndeclaredVerdict {
   readonly undeclared: UndeclaredHost;
-  /** `leaves`: with this change. `refused`: and why. `told`: nothing of it runs, and it stays as it is. */
+  /** `leaves`: this change retires the host. `refused`: the run is refused. `told`: the host only gets a note. */
   readonly says: "leaves" | "refused" | "told";
   readonly text: string;
-  /** Where it says `refused`. */
   readonly refusal?: Refusal;
 }
 
-/** @param known hosts that are accounted for, the declared ones among them */
+/** `known` lists the hosts to ignore, and must include the declared hosts. */
 export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
   hostsBehindSightings(undeclaredSightings(world, change, known));
 
@@ -49,13 +48,13 @@ const declaredMasters = (change: Change): HostAddresses => ({
 const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
   all.some(({ place }) => places.includes(place));
 
-/** Named as a master of the cluster, in whatever state; a member of etcd alone is none. */
+/** Checks whether anything lists the host as a master. Being an etcd member is not enough. */
 export const isNamedMaster = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "node", "server", "endpoint", "masters");
-/** Something of it is at work, as far as the cluster knows. */
+/** Checks whether the host is active in the cluster as an etcd member, a Node or an API endpoint. */
 export const isAtWork = (undeclared: UndeclaredHost): boolean => isSeenIn(undeclared, "member", "node", "endpoint");
 
-/** The APIs ask it for etcd, it was set up as a member, and etcd has none of it. */
+/** Checks whether the host was set up as an etcd member and the APIs still list it, although etcd does not. */
 export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "client-url") &&
   isSeenIn(undeclared, "etcd", "initial-cluster") &&
@@ -63,7 +62,7 @@ export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
 
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
-/** The undeclared masters that can be looked at: those with a name and one address. */
+/** Returns the undeclared masters that can be contacted, because they have a name and a single address. */
 export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, declaredMasters(change))
@@ -74,7 +73,7 @@ export const undeclaredToVisit = (world: World, change: Change): HostAddresses =
       .map((undeclared) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
-/** Hosts that leave by the change that adopts the cluster. */
+/** Returns the undeclared hosts whose retirement the first run finishes. */
 export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     judgeUndeclared(world, change)
@@ -82,7 +81,7 @@ export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
       .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
-/** Judges undeclared masters and mere mentions; an undeclared member alone is refused by the check of members. */
+/** Evaluates undeclared masters and stale references. `checkMembers` refuses a host that is only an etcd member. */
 export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
   undeclaredHosts(world, change, declaredMasters(change)).flatMap(
     (undeclared) => judgeUndeclaredHost(undeclared, world, change) ?? [],
@@ -119,7 +118,7 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
     const why = host?.unreachable ?? "it was not looked at";
-    // its kubelet speaks to the cluster, so the machine is not gone
+    // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
       return refused(
         "undeclared-working",
@@ -147,7 +146,7 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
       `${onlyTextNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
     );
   const signs = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
-  // declared, it would be refused as no member of etcd
+  // Declaring it would not help, because it would then be refused for having no etcd member.
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
       ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
@@ -159,13 +158,13 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
   );
 }
 
-/** The declared masters that a bare name of the inventory may stand for: those that are not found there. */
+/** An inventory name without an address may be an alias of any declared master that the inventory seems to lack. */
 function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
   const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
   return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
 }
 
-/** A host can only be called missing from places that could be read. */
+/** A host counts as missing from the cluster, etcd or the inventory only if all of them could be read. */
 const isWorldComplete = (world: World, change: Change): boolean =>
   isReachable(world.cluster) &&
   world.cluster.unknown.length === 0 &&
@@ -186,11 +185,11 @@ const howToDeclare = (undeclared: UndeclaredHost): string =>
 const onlyTextNote = (undeclared: UndeclaredHost): string =>
   `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isNamedMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
 
-/** Pools may lead to a host that is declared as something else. */
+/** A pool may point to a host that is declared in another role. */
 const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>
   !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && declaredOtherwise(undeclared, change) !== undefined;
 
-/** A load balancer, node or bastion that is declared with its name or address. */
+/** Finds a declared load balancer, node or bastion that has the host's name or address. */
 function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
   const others = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
   const words = new Set([name, ...addresses].map(canonicalAddress));
@@ -201,7 +200,7 @@ function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Ch
   )?.[0];
 }
 
-/** The cluster still has it as a master, and only a haproxy is declared with its name and address. */
+/** Checks whether the host is still an active master, but is declared only as a haproxy load balancer. */
 function runsDeclaredBalancer(undeclared: UndeclaredHost, { settings }: Change): boolean {
   const entry = settings.loadBalancers[undeclared.name];
   if (entry?.kind !== "haproxy" || undeclared.name in settings.nodes || !isAtWork(undeclared)) return false;
@@ -222,13 +221,13 @@ function whyUnclear(undeclared: UndeclaredHost, change: Change): string | undefi
     : undefined;
 }
 
-/** Loopback, unspecified, link-local and multicast addresses identify no machine. */
+/** Loopback, unspecified, link-local and multicast addresses do not identify a machine. */
 const isNoMachineAddress = (address: string): boolean =>
   /^(?:0|127|169\.254|22[4-9]|23\d|2[45]\d)\.|^0:0:0:0:0:(?:0|ffff):|^::ffff:|^fe[89ab][0-9a-f]:|^ff[0-9a-f]{2}:|^localhost(?:\.|$)/.test(
     canonicalAddress(address),
   );
 
-/** How the host is out of service in ways that an administrator's maintenance may explain. */
+/** Lists the ways in which the host is out of service that could also be caused by maintenance. */
 function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
   const pools = poolsWithout(undeclared, world, change);
   return [

@@ -1,4 +1,4 @@
-/** Writes the ends of operations on the masters. */
+/** Records on the masters that operations have finished. */
 import { mostFinishedLines } from "../cluster/master/probe.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { endLines } from "../engine/ledger/ends.ts";
@@ -10,14 +10,13 @@ import type { Step } from "../engine/model/step.ts";
 import { sh } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 
-/** Adds the lines, keeps the newest, and replaces the file as a whole. */
+/** Appends the lines, keeps only the newest ones, and replaces the file atomically. */
 export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
   sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
 { [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${mostFinishedLines} >"$f.new"
 for line in ${lines}; do grep -qxF -e "$line" "$f.new"; done
 mv -f "$f.new" "$f"`;
 
-/** Puts lines into the file on one master. */
 type WriteLines = (host: string, lines: readonly string[]) => Promise<unknown>;
 
 export const writeLinesOn =
@@ -25,7 +24,7 @@ export const writeLinesOn =
   async (host, lines) =>
     remoteHostOf(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
 
-/** One master is enough, since the next run reads them all. @throws Error if none has the lines */
+/** Writes to all masters, and throws only if every write fails: the next run reads the file on each master. */
 export async function recordOnMasters(
   { change, say }: StepContext,
   lines: readonly string[],

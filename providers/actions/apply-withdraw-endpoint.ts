@@ -1,4 +1,4 @@
-/** Takes an API's address out of the `kubernetes` Service. */
+/** Removes an API server's address from the `kubernetes` Service. */
 import { endpointScript, leaseScript } from "../cluster/api/endpoint-scripts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
@@ -6,15 +6,15 @@ import { stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 
 /**
- * An API of 3.11 that ends stays in the `kubernetes` service for up to 25 s, and pods that are sent there are refused.
- * So its lease and endpoint are removed through other masters: right before its end and right after, since a running
- * API puts them back within 10 s. A failure is only reported.
+ * A stopped 3.11 API server remains in the Service for up to 25 s, and refuses the pods that are sent to it. This
+ * function removes its lease and endpoint through other masters. Call it just before and just after the stop, because a
+ * running API server restores both within 10 s. A failure is logged, not thrown.
  */
 export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
   const { address } = remoteHostOf(context, name);
   const masters = stayingMasters(context.change).filter((other) => other !== name);
   const members = Object.keys(stayingAs(context.change, "etcd"));
-  // etcd may run elsewhere than the APIs
+  // Prefer a master that also runs etcd. There is none if etcd has its own hosts.
   const both = masters.find((other) => members.includes(other));
   const through = both ?? masters[0];
   const member = both ?? members.find((other) => other !== name) ?? members[0];

@@ -1,7 +1,7 @@
 /**
- * Who holds OpenShift's CA serial and etcd's CA, and who gets them when hosts leave.
- * - the highest serial holds; on a tie, the first host of the inventory's group, and a live host before an archive
- * - etcd's CA goes to the group's first staying host; OpenShift's serial to every staying master, as the vendor asks
+ * Finds the hosts that hold the serial file of OpenShift's CA and the etcd CA, and the hosts that take them over.
+ * - The highest serial wins. On a tie, the inventory's order decides, and a live host comes before an archive.
+ * - The etcd CA goes to the first remaining etcd host. OpenShift's serial goes to all masters, as the vendor advises.
  */
 import type { ArchivedCa, CaName } from "../cluster/archive/archived-ca.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
@@ -24,55 +24,53 @@ import { hostsInGroupOrder } from "../formats/inventory/files.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 
-/** One copy of an authority, on a host or in an archive of that host. */
+/** One copy of a CA, either on a host or in an archive of that host. */
 export interface Holding extends AuthorityFacts {
   readonly host: string;
   readonly archive?: ArchivedCa;
-  /** A serial that begins anew, since the one of the dead host is lost. */
+  /** True for a newly generated serial, which replaces one that was lost with a dead host. */
   readonly made?: true;
 }
 
 export interface HandOver {
   readonly source: Holding;
   readonly target: string;
-  /** What the target has of it now. */
+  /** The target's current copy of the CA, if it has one. */
   readonly replaces: Holding | undefined;
 }
 
-/** The state of one authority, as a change finds it. */
+/** Where one CA is before a change, and where the change has to copy it. */
 export interface CaHolders {
   readonly name: CaName;
-  /** Declared hosts, as the inventory lists them in the group; then the others. */
+  /** The declared hosts in the order of the inventory's group, followed by those that the group does not list. */
   readonly order: readonly string[];
-  /** On hosts that could be asked. */
+  /** The copies on reachable hosts. */
   readonly held: readonly Holding[];
-  /** Who holds it now, an archive of a host that is gone included. */
+  /** The newest copy, which may be in the archive of an unreachable host. */
   readonly holder: Holding | undefined;
   readonly handOvers: readonly HandOver[];
-  /** The remaining host that takes it over from a leaving one, even if that is done already. */
+  /** The remaining host that takes over the CA from a leaving host, even if the copy has already been made. */
   readonly newHolder: string | undefined;
 }
 
-/** Hosts that stay and may hold it: etcd's is on a host of etcd. */
+/** Returns the remaining hosts that can hold the CA: masters for OpenShift's CA, etcd hosts for the etcd CA. */
 export const keepersOf = (change: Change, name: CaName): HostAddresses => stayingAs(change, caDetails[name].role);
 
-/** A serial's number; undefined when it is no hexadecimal one. */
 export const serialNumberOf = ({ serial }: AuthorityFacts): bigint | undefined =>
   /^[0-9a-f]{1,128}$/i.test(serial) ? BigInt(`0x${serial}`) : undefined;
 const serialOrLowest = (holding: AuthorityFacts): bigint => serialNumberOf(holding) ?? -1n;
 
 export const hasSameCertificate = (a: readonly string[], b: readonly string[]): boolean =>
   a.some((hash) => b.includes(hash));
-/** A serial without its certificate or key is no authority. */
 export const hasCertificateAndKey = ({ certificate, key }: AuthorityFacts): boolean => key && certificate.length > 0;
-/** Its content has a hash, by which a copy can be verified. */
+/** Checks that the CA's files have a SHA-256 digest, which is needed to verify a copy. */
 export const isDigest = ({ digest }: AuthorityFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
 const isUsableHolding = (holding: Holding): boolean =>
   hasCertificateAndKey(holding) && serialNumberOf(holding) !== undefined;
 const isAsNewAs = (holding: Holding, other: Holding): boolean =>
   hasSameCertificate(holding.certificate, other.certificate) && serialOrLowest(holding) >= serialOrLowest(other);
 
-/** The change as far as it bears on an authority: a host that only leaves etcd keeps what it has of OpenShift's. */
+/** Keeps only the removals that affect this CA. For example, a master that only leaves etcd keeps OpenShift's CA. */
 export const changeForAuthority = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
 
 export function findCaHolders(world: World, whole: Change, name: CaName): CaHolders {
@@ -83,7 +81,7 @@ export function findCaHolders(world: World, whole: Change, name: CaName): CaHold
   const kept = held.filter(({ host }) => host in keepers);
   const good = held.filter(isUsableHolding);
   const archived = leavingHostNames(change).flatMap((host) => archivedHoldings(world, change, host, name));
-  // an archive with a different authority than the staying hosts have is outdated
+  // An archive is outdated if its CA certificate differs from the one on the remaining hosts.
   const useful = archived.filter(
     (holding) =>
       !kept.some(isUsableHolding) ||
@@ -109,15 +107,16 @@ export function findCaHolders(world: World, whole: Change, name: CaName): CaHold
 }
 export const authorityLost = "authority-lost";
 
-/** The dead host that took it along, where that is acknowledged. */
+/** Returns the unreachable leaving host with which the CA was lost, if the user has acknowledged the loss. */
 const deadHolderOf = (world: World, change: Change): string | undefined =>
   change.settings.acknowledge.includes(authorityLost)
     ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
     : undefined;
 
 /**
- * Every master has the key of OpenShift's CA; only the serial is lost with the first. Serials count up from 1, so ten
- * digits exceed all that were issued, and today's date in the new one exceeds any that was made like this before.
+ * Generates a serial to replace the one lost with the first master; all masters have the CA's key. Serials count up
+ * from 1, so ten digits exceed every issued serial. The value grows with the date, so it also exceeds earlier generated
+ * ones.
  */
 function newSerial(world: World, change: Change): Holding[] {
   const facts = stayingMasters(change)
@@ -132,7 +131,7 @@ function newSerial(world: World, change: Change): Holding[] {
   return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }
 
-/** The sort is stable: on a tie the inventory's order decides, and archives come last. */
+/** The sort is stable, so on a tie the inventory's order decides, and archives come last. */
 const newestOf = (some: readonly Holding[]): Holding | undefined =>
   some.toSorted((a, b) =>
     serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
@@ -146,11 +145,11 @@ const holdingsOn = (world: World, host: string, name: CaName): Holding[] => {
     .map((holding) => ({ ...holding, host }));
 };
 
-/** It is not encrypted, or there is a key. */
+/** Checks that the archive is unencrypted, or that a decryption key is configured. */
 export const isReadableArchive = ({ stored }: ArchivedCa, change: Change): boolean =>
   stored === undefined || change.settings.backup.identity !== undefined;
 
-/** For an unreachable host: the authority in its newest archive that has it and can be opened. */
+/** For an unreachable host, returns the copies of the CA in the newest readable archive that has any. */
 function archivedHoldings(world: World, change: Change, host: string, name: CaName): Holding[] {
   if (isReachable(world.hosts[host])) return [];
   const usable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
@@ -163,7 +162,7 @@ function archivedHoldings(world: World, change: Change, host: string, name: CaNa
   return [];
 }
 
-/** The declared hosts as the inventory lists them; when it cannot say, as they are declared. */
+/** Sorts the declared hosts in the inventory's order. Hosts that it does not list follow in the declared order. */
 function authorityOrder(world: World, change: Change, name: CaName): string[] {
   const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
@@ -182,7 +181,7 @@ interface HoldingsFound {
   /** The copies on leaving hosts and in their archives. */
   readonly leaving: readonly Holding[];
   readonly holder: Holding;
-  /** The old serial is lost. A killed run may have begun a new one, which the other masters get too. */
+  /** True if the old serial is lost. If an interrupted run generated a new one, the other masters get it too. */
   readonly isLost: boolean;
 }
 
@@ -202,7 +201,7 @@ function neededHandOvers(
   const to = (target: string): HandOver => ({ source: holder, target, replaces: newest(target) });
   const wasFirst = isLeaving(order[0] ?? "", change);
   if (name === "openshift") {
-    // what a killed run has copied must not hide from the next one that a leaving host held it
+    // Check the leaving hosts' copies too, so that a handover that was interrupted halfway is completed.
     const due = isLost || leaving.some(isAsNew) || (wasFirst && !has(first));
     return due ? staying.filter((host) => !has(host)).map(to) : [];
   }
@@ -210,28 +209,28 @@ function neededHandOvers(
   return (isLeaving(holder.host, change) || wasFirst) && !(has(first) && isEqual) ? [to(first)] : [];
 }
 
-/** Who holds it among the masters that stay; empty when nobody does. */
+/** Returns the remaining host that holds the CA now, or "" if there is none. */
 export function keeperOf(world: World, change: Change, name: CaName): string {
   const { holder } = findCaHolders(world, withLeaving(change, {}), name);
   return holder?.host ?? "";
 }
 
-/** The staying host that holds the authority after the change; undefined if that is not known. */
+/** Returns the remaining host that will hold the CA after the change, or undefined if that is unknown. */
 export function keeperAfter(world: World, change: Change, name: CaName): string | undefined {
   const staying = keepersOf(change, name);
   if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
   const { order, handOvers } = findCaHolders(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
-  // a host that is down may have a newer copy
+  // An etcd host that is down may have a newer copy.
   if (name === "etcd" && membersDown(change).length > 0) return undefined;
   return keeperOf(world, change, name) || undefined;
 }
 
-/** `master-0:/etc/etcd/ca/serial (ca.crt 0123456789ab)`; of an archive its path on this machine. */
+/** Formats a copy as `master-0: /etc/etcd/ca, ca.crt 0123456789ab`. For an archive, its local path comes first. */
 export const holdingInWords = ({ host, path, archive, certificate }: Holding): string =>
   `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
 
-/** Different authorities under one name; one sentence, with what was found where. */
+/** Returns a message that lists all copies of the CA if their certificates differ, and otherwise nothing. */
 export function doubledAuthorities({ name, held }: CaHolders): string[] {
   const whole = held.filter(hasCertificateAndKey);
   const others = whole.filter((holding) => !hasSameCertificate(holding.certificate, whole[0]?.certificate ?? []));
@@ -240,7 +239,7 @@ export function doubledAuthorities({ name, held }: CaHolders): string[] {
     : [`${caDetails[name].what} is not one but several: ${whole.map(holdingInWords).join("; ")}`];
 }
 
-/** Drift that no update mends: the recorded holder has lost the authority, or there are several. */
+/** Describes drift that `pulumi up` cannot repair: the recorded holder has lost the CA, or hosts have different CAs. */
 export function authorityNotes(world: World, change: Change, recorded: unknown): string[] {
   const before = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {

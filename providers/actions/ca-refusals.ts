@@ -1,4 +1,4 @@
-/** The reasons to refuse the hand-over of a certificate authority. */
+/** The reasons to refuse the handover of a CA. */
 import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving } from "../engine/model/change-hosts.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
@@ -18,7 +18,7 @@ import {
   serialNumberOf,
 } from "./ca-holders.ts";
 
-/** Nothing when nobody leaves: then nothing is handed over, and `read` tells what is wrong. */
+/** Refuses nothing if no host leaves. In that case no CA is handed over, and the resource's `read` reports problems. */
 export function refuseHandOver(world: World, whole: Change, custody: CaHolders): Refusal[] {
   const change = changeForAuthority(whole, custody.name);
   return noHostLeaves(change) ? [] : dedupeRefusals([...objectionsTo(world, change, custody)]);
@@ -44,7 +44,7 @@ function* objectionsTo(world: World, change: Change, custody: CaHolders): Genera
   }
 }
 
-/** Every host that stays must trust every authority there is, or it is another cluster's. */
+/** Refuses a CA that some remaining host does not trust, because such a CA probably belongs to another cluster. */
 export function refuseDistrusted(world: World, change: Change, { name, held, holder }: CaHolders): Refusal[] {
   const { what, trust } = caDetails[name];
   const all = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);

@@ -1,4 +1,4 @@
-/** Collects the optional facts about the cluster's objects, through a remaining master. */
+/** Collects optional facts through a remaining master: PDBs, SDN pods, capacity, egress IPs and Node heartbeats. */
 import { type PdbFacts, budgetFacts, budgetProbe, largestAnswer } from "../cluster/api/disruption-budgets.ts";
 import type { ClusterNode } from "../cluster/api/facts.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "../cluster/api/progress.ts";
@@ -15,7 +15,7 @@ import { messageOf } from "../formats/text/refusal.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { isEvictable, isFinished } from "./drain/dry-run.ts";
 
-/** Never throws: what could not be asked is `unknown`, with the reason. */
+/** Never throws. If the query fails, the result is `unknown` with the reason. */
 export async function askForBudgets(
   host: RemoteHost,
   nodes: readonly string[],
@@ -26,7 +26,7 @@ export async function askForBudgets(
     const { stdout } = await host.ask(budgetProbe(nodes, jobs, nodeNames(nodes, change)), {
       what: "asking for the disruption budgets",
       deadline: 90,
-      // as base64
+      // The output is base64-encoded, which makes it larger.
       limit: 2 * largestAnswer,
       ok: "any",
     });
@@ -36,7 +36,7 @@ export async function askForBudgets(
   }
 }
 
-/** Reads `world.budgets`, if a leaving host has a pod that a drain moves or deletes. */
+/** Collects the PDBs (`world.budgets`) if a leaving host has a pod that a drain would evict or delete. */
 export async function collectPdbs(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { cluster } = world;
   if (!isReachable(cluster)) return {};
@@ -55,14 +55,14 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
   return { budgets };
 }
 
-/** `world.sdn`, on a cluster that uses OpenShift SDN. */
+/** Collects `world.sdn` if the cluster uses OpenShift SDN. */
 export async function collectSdn(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const host = masterToQuery(session, world, change);
   const config = ifReachable(world.hosts[host?.name ?? ""])?.files.masterConfig?.text ?? "";
   return host === undefined || !usesOpenShiftSdn(config) ? {} : { sdn: await session.driver.probes.sdn(host) };
 }
 
-/** Reads `world.room`, if a node that leaves has its Node, or a leaving master has a pod that moves. */
+/** Collects the capacity (`world.room`) if a leaving node is still registered, or a master has pods to evict. */
 export async function collectCapacity(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const cluster = ifReachable(world.cluster);
   const matters = ({ name }: ClusterNode): boolean =>
@@ -71,7 +71,7 @@ export async function collectCapacity(session: FactSource, world: World, change:
   return through === undefined ? {} : { room: await session.driver.probes.capacity(through) };
 }
 
-/** `world.egress`, if a Node leaves, or a master returns that had egress settings. */
+/** Collects `world.egress` if a Node leaves, or if a returning master had egress settings. */
 export async function collectEgress(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const isNeeded =
     Object.keys(leavingAs(change, "node")).length > 0 ||
@@ -80,7 +80,7 @@ export async function collectEgress(session: FactSource, world: World, change: C
   return host === undefined ? {} : { egress: await session.driver.probes.egress(host) };
 }
 
-/** For when nothing is restarted any more: whoever is heard from then on is proved, so the proof waits less. */
+/** Records the Nodes' heartbeats after the last restart, so the final verification waits less for newer ones. */
 export async function noteHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
   if (host === undefined || Object.keys(context.session.learnt.heard).length > 0) return;

@@ -1,10 +1,10 @@
-/** Plans flanneld's restart on one host. */
+/** Plans the restart of flanneld on one host. */
 import { unitCommand } from "../cluster/commands.ts";
 import { restartAloneCommand } from "../cluster/flannel-restart.ts";
 import type { ServiceFacts } from "../cluster/host/facts.ts";
 import type { Step } from "../engine/model/step.ts";
 
-/** The edit, if any, and the restart that it or an earlier one asks for. */
+/** Returns the edit, if there is one, followed by a restart if this edit or an earlier one requires it. */
 export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
   const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
   const spares = service?.requiredBy ?? [];

@@ -1,4 +1,4 @@
-/** Remembers the egress settings of a retired master, and decides which of them a return puts back. */
+/** Records the egress settings of a retired master, and decides which of them to restore when it returns. */
 import type { EgressFacts, HostEgress } from "../cluster/api/egress.ts";
 import { type Ledger, operationsOn, withOperations } from "../engine/ledger/ledger.ts";
 import { leavesAs } from "../engine/model/change-hosts.ts";
@@ -8,7 +8,7 @@ import { mapValues } from "../formats/collections.ts";
 import { ifKnown } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
-/** An empty HostSubnet overwrites nothing: it may be a new one, which an unfinished return has not restored yet. */
+/** An empty HostSubnet never overwrites the record. It may be new, and an unfinished return has yet to fill it. */
 export function withRememberedEgress(ledger: Ledger, world: World, change: Change): Ledger {
   const subnets = ifKnown(world.egress)?.subnets ?? [];
   const operations = mapValues(operationsOn(ledger, "master"), (operation, name) => {
@@ -22,19 +22,19 @@ export function withRememberedEgress(ledger: Ledger, world: World, change: Chang
 }
 
 export interface EgressRestore {
-  /** The new fields of the Node's HostSubnet; undefined if nothing has to change. */
+  /** The new fields of the Node's HostSubnet. Undefined if nothing has to change. */
   readonly patch: Partial<HostEgress> | undefined;
-  /** The IPs that are not put back, each with the Node that has it now. */
+  /** The IPs that are not restored, each with the Node that has it now. */
   readonly taken: readonly { readonly ip: string; readonly node: string }[];
 }
 
 /**
- * The SDN assigns the IPs of a Node with `egressCIDRs` itself, so only the CIDRs of such a Node are put back. An IP
- * that two Nodes host is dropped by both.
+ * If a Node has `egressCIDRs`, the SDN assigns its IPs, so only the CIDRs are restored. An IP that another Node has
+ * taken is not restored, because the SDN would then drop it from both Nodes.
  */
 export function planEgressRestore(node: string, remembered: HostEgress, { subnets }: EgressFacts): EgressRestore {
   const { egressIPs = [], egressCIDRs = [] } = subnets.find(({ name }) => name === node) ?? {};
-  // without any HostSubnet, the cluster no longer uses the SDN
+  // If there are no HostSubnets at all, the cluster no longer uses OpenShift SDN.
   if (subnets.length === 0 || egressCIDRs.length > 0) return { patch: undefined, taken: [] };
   if (remembered.egressCIDRs.length > 0)
     return { patch: egressIPs.length > 0 ? undefined : { egressCIDRs: remembered.egressCIDRs }, taken: [] };

@@ -1,4 +1,4 @@
-/** The driver for a real cluster: scripts over SSH, and the files of this machine. */
+/** The driver for a real cluster. It runs scripts over SSH, and uses the files on this machine. */
 import { orLaterBackup } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { lookAtCredentials } from "../backup/collect-credentials.ts";

@@ -1,4 +1,4 @@
-/** Where a pod's anti-affinity forbids it to run. Indexed, since one namespace may have tens of thousands of pods. */
+/** Finds where anti-affinity forbids a pod to run. Pods are indexed, as a namespace may have tens of thousands. */
 import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { meetsRequirement } from "../../cluster/api/disruption-budgets.ts";
 import { sumOf } from "../../formats/collections.ts";
@@ -8,21 +8,21 @@ interface PlacedPod {
   readonly node: CapacityNode;
 }
 
-/** What is known of one anti-affinity term. */
+/** The cached result for one anti-affinity term. */
 interface TermState {
-  /** Lists that hold every pod that can match, and how far each has been read. They only grow. */
+  /** Append-only lists that contain every pod that can match. `read` counts the entries already examined. */
   readonly candidates: readonly { readonly pods: readonly PlacedPod[]; read: number }[];
   readonly taken: Set<string>;
 }
 
 export class PlacedPods {
-  /** The label keys that some term selects by value. */
+  /** The label keys that at least one term selects with the `In` operator. */
   readonly #indexed: ReadonlySet<string>;
-  /** By namespace, and by namespace and label. */
+  /** The pods, indexed both by namespace and by namespace and label. */
   readonly #lists = new Map<string, PlacedPod[]>();
   readonly #terms = new Map<string, TermState>();
 
-  /** @param moving the pods whose terms will be queried */
+  /** @param moving the pods whose anti-affinity terms will be passed to `takenDomains` */
   constructor(moving: readonly CapacityPod[]) {
     const rules = moving.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
     this.#indexed = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
@@ -35,7 +35,7 @@ export class PlacedPods {
       if (this.#indexed.has(key)) this.#list(pod.namespace, key, value).push(placed);
   }
 
-  /** The values of the term's topology label on the Nodes that run a matching pod. */
+  /** Returns the values of the term's topology label on the Nodes that run a matching pod. */
   takenDomains(namespace: string, term: CapacityPod["apart"][number]): ReadonlySet<string> {
     const name = JSON.stringify([namespace, term]);
     const state = this.#terms.get(name) ?? { candidates: this.#candidates(namespace, term), taken: new Set<string>() };
@@ -51,7 +51,7 @@ export class PlacedPods {
     return state.taken;
   }
 
-  /** The pods of the term's most selective rule, or else the whole namespace. */
+  /** Returns the pods that match the term's most selective `In` rule, or all pods of the namespace if it has none. */
   #candidates(namespace: string, { from }: CapacityPod["apart"][number]): TermState["candidates"] {
     const size = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
     const [lists = [this.#list(namespace)]] = from

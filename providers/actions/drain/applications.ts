@@ -1,4 +1,4 @@
-/** Which pods are one application, and what a drain has to wait for so that no application loses two hosts at once. */
+/** Groups pods into applications, and plans the drains so that no application loses pods on two hosts at once. */
 import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { type Pdb, selectsPod } from "../../cluster/api/disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
@@ -12,7 +12,7 @@ import { isEvictable, mustMove, namespacedName, rehearseDrain, staysOnNode } fro
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
 
-/** The pods of one controller, and how many of them are to be ready. */
+/** A controller, and the number of its pods that must be ready. */
 export interface ReadyPods extends ControlledPod {
   readonly ready: number;
 }
@@ -20,23 +20,20 @@ export interface ReadyPods extends ControlledPod {
 export const controllerInWords = ({ namespace, controller }: ControlledPod): string =>
   namespacedName({ namespace, name: controller });
 
-/** One of several pods that stand in for each other. */
+/** Checks whether the pod is a replica, which means that its controller can replace it on another Node. */
 export const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
   pod.owner !== "" && pod.owner !== "Job" && !staysOnNode(pod);
 
-/** Gives the same text for all pods of an application. */
+/** Returns a key that is the same for all pods of one application. */
 type ApplicationOf = (pod: ControlledPod) => string;
 
-/** Preflight and the drain's plan need the same result several times, and it takes an index of all pods. */
+/** Caches the grouping, which indexes all pods. Preflight and the drain's plan need it several times. */
 const lastApplications = new WeakMap<
   CapacityFacts,
   { readonly pdbs: readonly Pdb[] | undefined; readonly applicationOf: ApplicationOf }
 >();
 
-/**
- * Pods are one application if they share a controller, a DeploymentConfig, a PDB or a Service, directly or through
- * other pods.
- */
+/** Pods that share a controller, DeploymentConfig, PDB or Service, even indirectly, form one application. */
 export function findApplications({ room, budgets }: World): ApplicationOf {
   const [facts, pdbs] = [ifKnown(room), ifKnown(budgets)?.budgets];
   if (facts === undefined) return controllerKey;
@@ -57,7 +54,7 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
     ...groupBy(deployed, ({ namespace, config }) => `${namespace}/${config}`).values(),
     ...[...services, ...pdbs].map(podSelector(replicas)),
   ];
-  // union-find over the controllers
+  // Merge the controllers of each group with a union-find structure.
   const parents = new Map<string, string>();
   const rootOf = (key: string): string => {
     const path = [key];
@@ -73,7 +70,7 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
   return (pod) => rootOf(controllerKey(pod));
 }
 
-/** Indexed by label, since one namespace may have thousands of Services and of pods. */
+/** Returns a selector lookup that is indexed by label, since a namespace may have thousands of Services and pods. */
 function podSelector(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
   const entries = pods.flatMap((pod) =>
     [[], ...pod.labels].map((label) => ({ pod, key: [pod.namespace, ...label].join("\0") })),
@@ -87,13 +84,13 @@ function podSelector(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" |
   };
 }
 
-/** The controllers whose template has this host's Node as `nodeName`. An evicted pod of theirs comes straight back. */
+/** Returns the controllers whose pod template sets `nodeName` to this Node. Their evicted pods come straight back. */
 export function pinnedControllers(name: string, { cluster, room }: World): string[] {
   const pinned = new Set((ifKnown(room)?.pods ?? []).filter((pod) => pod.pinned).map(controllerKey));
   return [...new Set((ifReachable(cluster)?.pods[name] ?? []).map(controllerKey))].filter((key) => pinned.has(key));
 }
 
-/** The pods that must be gone from a host before it counts as drained. */
+/** Returns the pods that must be gone from a host before it counts as drained. */
 export function podsToMove(name: string, world: World): PodFacts[] {
   const pinned = pinnedControllers(name, world);
   const pods = ifReachable(world.cluster)?.pods[name] ?? [];
@@ -101,8 +98,8 @@ export function podsToMove(name: string, world: World): PodFacts[] {
 }
 
 /**
- * For each host, the controllers of its applications whose pods an earlier drain has evicted.
- * @param hosts in the order in which they are drained
+ * For each host, lists the controllers that must be ready before it is drained: those that belong to the same
+ * application as one of its pods, and lost pods in an earlier drain. `hosts` must be in drain order.
  */
 export function planAwaitedPods(hosts: readonly string[], world: World, change: Change): Map<string, ReadyPods[]> {
   const facts = ifKnown(world.room);
@@ -135,8 +132,8 @@ export function planAwaitedPods(hosts: readonly string[], world: World, change: 
 }
 
 /**
- * Pods that may be replacing those which an interrupted run has evicted. A pod that is still not ready after
- * `drain.timeout` is no longer waited for: it would block the retirement for ever.
+ * Finds starting pods that may be replacements for pods that an interrupted run evicted. Pods older than
+ * `drain.timeout` are ignored, because a pod that never becomes ready would block the retirement forever.
  */
 function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: World, change: Change): CapacityPod[] {
   const nodes = ifReachable(cluster)?.nodes ?? [];
@@ -145,7 +142,7 @@ function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: Worl
   return pods.filter((pod) => !pod.ready && !pod.unplaceable && pod.created > now - change.settings.drain.timeout);
 }
 
-/** For each application that is degraded already, a pod that is not ready and a ready one that the change evicts. */
+/** For each application that is already degraded, returns an unready pod and a ready pod that the change evicts. */
 export function findDegradedApplications(
   moving: readonly CapacityPod[],
   world: World,
@@ -166,12 +163,12 @@ export interface NodeToDrain {
   readonly name: string;
   readonly isSchedulable: boolean;
   readonly pods: readonly PodFacts[];
-  /** The PDBs and applications of its pods. */
+  /** The PDBs and applications that its pods belong to. */
   readonly shares: ReadonlySet<string>;
   readonly isBlocked: boolean;
 }
 
-/** The nodes that are not drained yet; those that a budget blocks now come last. */
+/** Returns the nodes that still need a drain. Nodes that a PDB currently blocks come last. */
 export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
   const budgets = ifKnown(world.budgets);
   const cluster = ifReachable(world.cluster);
@@ -181,7 +178,7 @@ export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
     const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
     if (unschedulable && podsToMove(name, world).length === 0) return [];
     const rehearsal = budgets && rehearseDrain(name, pods, budgets);
-    // pods whose budgets are not known may share one
+    // Pods whose PDBs are unknown are assumed to share a PDB.
     const under = pods.flatMap((_pod, at) => rehearsal?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
     const shares = new Set([...under, ...pods.filter(isReplica).map(applicationOf)]);
     return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (rehearsal?.blocking.length ?? 0) > 0 }];

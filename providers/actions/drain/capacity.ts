@@ -1,4 +1,4 @@
-/** Is there room for what a change moves, and which routers and registries have to be fewer? */
+/** Simulates whether the evicted pods fit on the remaining hosts, and which routers and registries must scale down. */
 import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
@@ -6,14 +6,14 @@ import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Placement, type UnplacedPod, placePods, suitsLabels } from "./placement.ts";
 
-/** What `oc scale` is given for a router or the registry. */
+/** The object to pass to `oc scale` for a router or the registry. */
 export interface Workload {
   readonly namespace: string;
   readonly kind: "deploymentconfig" | "deployment" | "replicationcontroller";
   readonly name: string;
 }
 
-/** Hosts are left for only `to` of its pods. */
+/** A scale-down that is needed because the remaining hosts can run only `to` of the workload's pods. */
 export interface Scaling {
   readonly workload: Workload;
   readonly from: number;
@@ -23,18 +23,18 @@ export interface Scaling {
 
 export interface ReschedulingResult extends Placement {
   readonly scalings: readonly Scaling[];
-  /** The pods without a host that no scaling takes away. */
+  /** The pods that fit on no host and are not removed by a scale-down. */
   readonly pending: readonly UnplacedPod[];
 }
 
-/** As `oc adm router` makes one, which openshift-ansible calls. */
+/** Recognizes a router as created by `oc adm router`, which openshift-ansible uses. */
 export const isRouterPod = ({ namespace, labels, images }: CapacityPod): boolean =>
   (namespace === "default" && labels.has("router")) || images.some((image) => /haproxy-router\b/.test(image));
 
 export const isRouterOrRegistryPod = (pod: CapacityPod): boolean =>
   isRouterPod(pod) || (pod.namespace === "default" && pod.labels.has("docker-registry"));
 
-/** Undefined for a pod whose controller is of another kind, such as a DaemonSet. */
+/** Returns undefined if the pod has another kind of controller, such as a DaemonSet. */
 function scalableWorkloadOf({ namespace, owner, controller, config, labels }: CapacityPod): Workload | undefined {
   if (owner === "ReplicationController")
     return config === ""
@@ -45,19 +45,18 @@ function scalableWorkloadOf({ namespace, owner, controller, config, labels }: Ca
     : undefined;
 }
 
-/** Undefined for any pod but those of a router or the registry that can be scaled. */
+/** Returns the scalable workload of a router or registry pod, and undefined for any other pod. */
 export const infrastructureOf = (pod: CapacityPod): Workload | undefined =>
   isRouterOrRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
 
-/** The name of the object that an administrator edits: a DeploymentConfig, a Deployment, a controller, or the pod. */
+/** Returns the name of the object to edit: the pod's DeploymentConfig, Deployment or controller, or the pod itself. */
 export const workloadNameOf = (pod: CapacityPod): string =>
   scalableWorkloadOf(pod)?.name ?? (pod.controller || pod.name);
 
-/** Empty for a pod of none. */
 export const workloadKey = (workload: Workload | undefined): string =>
   workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
 
-/** Preflight and the drain's plan need the same result, and on a large cluster it takes seconds. */
+/** Caches the simulation, which takes seconds on a large cluster. Preflight and the drain's plan both need it. */
 const lastRehearsal = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
 
 export function simulateRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
@@ -72,8 +71,8 @@ export function simulateRescheduling(facts: CapacityFacts, change: Change): Resc
 }
 
 /**
- * Only what may run on a leaving node is scaled: a master's pods are not, since the master may come back.
- * @param plain the leaving Nodes that are not masters
+ * Scales down only workloads that can run on a leaving node. A leaving master causes no scale-down, as it may return.
+ * @param nonMasters the leaving Nodes that are not masters
  */
 function placeAndScale(
   facts: CapacityFacts,

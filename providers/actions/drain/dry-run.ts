@@ -1,28 +1,27 @@
-/** What a drain would meet: which pods move, which budgets select them, and what blocks. */
+/** Simulates a drain, to find the pods that it evicts and the PodDisruptionBudgets (PDBs) that block or slow it. */
 import { type Pdb, type PdbFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
-/** Static pods and those of daemon sets stay where they are. */
+/** A drain does not evict static pods or the pods of DaemonSets. */
 export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
   mirror || owner === "DaemonSet" || owner === "Node";
 export const hasPodEnded = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
 
-/** A pod that a drain has to move. */
 export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodEnded(pod);
 
-/** A host is not drained while it has such a pod. @param pinned controllers whose pods come back on the same Node */
+/** Checks whether the pod must be gone before its host counts as drained. Pods of `pinned` controllers are exempt. */
 export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
   isEvictable(pod) && !pinned.includes(controllerKey(pod));
 
-/** A pod that has ended, and that a drain deletes. */
+/** Checks whether the pod has terminated and would be deleted by a drain. */
 export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPodEnded(pod);
 
 /**
- * Finished pods that hold up a drain of 3.11: its oc refuses one with an `emptyDir` unless all local data may be
- * deleted, and its eviction API counts them against budgets. Later releases do neither. While the budgets are unknown,
- * any pod may be under one.
+ * Returns the finished pods that block a drain on 3.11. Its oc refuses a pod with an `emptyDir` unless all local data
+ * may be deleted, and its eviction API counts finished pods against PDBs. Later releases do neither. If the PDBs are
+ * unknown, all finished pods are returned.
  */
 export function finishedPodsInTheWay(
   node: string,
@@ -34,29 +33,28 @@ export function finishedPodsInTheWay(
   return finished.filter((pod) => pod.localData || budgetsForPod(node, pod, facts)?.length !== 0);
 }
 
-/** A Job that is not over counts the pods that have succeeded: without them it does their part again. */
+/** An unfinished Job counts its succeeded pods. If they are deleted, the Job repeats their work. */
 export const isCountedByJob = (pod: PodFacts, { jobs }: PdbFacts): boolean =>
   isFinished(pod) &&
   pod.phase === "Succeeded" &&
   pod.owner === "Job" &&
   jobs?.has(`${pod.namespace}/${pod.controller}`) === true;
 
-/** The budgets that select the pod; undefined if its labels are unknown. */
+/** Returns the PDBs that select the pod, or undefined if the pod's labels are unknown. */
 function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: PdbFacts): readonly Pdb[] | undefined {
   const near = budgets.filter(({ namespace }) => namespace === pod.namespace);
   const labelled = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
   return near.length === 0 ? [] : labelled && near.filter((budget) => selectsPod(budget, pod, labelled.labels));
 }
 
-/** A pod that moves. */
 export interface MovingPod {
   readonly pod: PodFacts;
-  /** The budgets that select it; undefined if its labels are unknown. */
+  /** The PDBs that select the pod. Undefined if the pod's labels are unknown. */
   readonly budgets: readonly Pdb[] | undefined;
   readonly ending: boolean;
 }
 
-/** A budget, and those of the pods that it selects. */
+/** A PDB, and the pods on the drained Node that it selects. */
 export interface BudgetedPods {
   readonly budget: Pdb;
   readonly pods: readonly PodFacts[];
@@ -64,15 +62,15 @@ export interface BudgetedPods {
 
 export interface DrainRehearsal {
   readonly moves: readonly MovingPod[];
-  /** Pods with two budgets or more: the eviction API refuses them for ever. */
+  /** Pods that several PDBs select. The eviction API always refuses to evict such pods. */
   readonly several: readonly MovingPod[];
-  /** Budgets that allow no disruption now. */
+  /** PDBs that currently allow no disruption. */
   readonly blocking: readonly BudgetedPods[];
-  /** Budgets that allow some, and fewer than have to move. */
+  /** PDBs that allow some disruptions, but fewer than the number of pods to evict. */
   readonly slow: readonly BudgetedPods[];
 }
 
-/** @param pods of the node, all of them */
+/** @param pods all pods on the Node */
 export function rehearseDrain(node: string, pods: readonly PodFacts[], facts: PdbFacts): DrainRehearsal {
   const moves = pods.filter(isEvictable).map((pod): MovingPod => ({
     pod,
@@ -93,23 +91,23 @@ export function rehearseDrain(node: string, pods: readonly PodFacts[], facts: Pd
   };
 }
 
-/** `namespace/name`, safe to show. */
+/** Formats `namespace/name` for display, with a length limit and with control characters escaped. */
 export const namespacedName = ({ namespace, name }: { readonly namespace: string; readonly name: string }): string => {
   const whole = `${namespace}/${name}`;
   return escapeControls(whole.length > 300 ? `${whole.slice(0, 300)}…` : whole);
 };
 
-/** The first five, and how many more there are. */
+/** Lists the first five items, and says how many more there are. */
 export const firstFew = (all: readonly string[]): string => truncatedList(all, 5);
 
-/** `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
+/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
 export function budgetInWords(budget: Pdb): string {
   const { allowed, healthy, desired, expected, wants } = budget;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
   return `${namespacedName(budget)}${wants === "" ? "" : ` (${wants})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
 }
 
-/** Why pods are still there, one by one, as far as it can be told. */
+/** Lists the pods that are still on the Node, each with the reason if that is known. */
 export function podsLeftInWords(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);

@@ -1,4 +1,4 @@
-/** Whether a leaving host is still in the pools and schedulable. */
+/** Determines whether a leaving host is still in the load balancer pools, and whether it is schedulable. */
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -6,20 +6,18 @@ import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** Where a leaving host stands with the load balancers and the scheduler. */
 export interface NodeStanding {
-  /** Load balancers without a line of this host; those of the kind `command` always count as such. */
+  /** Load balancers that have no server line for this host. Those of kind `command` are always included. */
   readonly out: readonly string[];
-  /** Load balancers that could not be asked. */
+  /** Load balancers whose configuration could not be read. */
   readonly unanswered: readonly string[];
   readonly unschedulable: boolean;
 }
 
-/** As the hosts show it. */
 export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
   const out: string[] = [];
   const unanswered: string[] = [];
-  // most nodes never were in a pool
+  // Skip the load balancers for a host that is only a node, since most nodes were never in a pool.
   const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
   for (const [balancer, { kind }] of Object.entries(balancers)) {
     const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
@@ -34,7 +32,7 @@ export function nodeStanding(world: World, change: Change, node: string): NodeSt
   };
 }
 
-/** The pool of a load balancer of the kind `command` cannot be read, and does not count. */
+/** Ignores load balancers of kind `command`, because their pools cannot be read. */
 export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
   const { unschedulable, out } = nodeStanding(world, change, name);
   return unschedulable || out.some((balancer) => balancer in world.balancers);
@@ -46,7 +44,7 @@ function countServerLines(world: World, change: Change, balancer: string, node: 
   return undefinedIfRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
 }
 
-/** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */
+/** Returns, for example, `out of the pools of lb-0, lb-1 and unschedulable`, or "" for a host in full service. */
 export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStanding): string {
   const text = [
     ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),

@@ -1,4 +1,4 @@
-/** Where the pods of leaving hosts would go, by the scheduler's hard rules. */
+/** Simulates where the pods of leaving hosts would be rescheduled, using the scheduler's hard constraints. */
 import type { Amounts, CapacityFacts, CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { Labels } from "../../cluster/api/disruption-budgets.ts";
 import { type NodeTerms, meetsNodeTerms } from "../../cluster/api/volumes.ts";
@@ -6,23 +6,23 @@ import { groupBy, sumOf } from "../../formats/collections.ts";
 import { PlacedPods } from "./anti-affinity.ts";
 import { staysOnNode } from "./dry-run.ts";
 
-/** A pod for which no host is left. */
+/** A pod that fits on none of the remaining hosts. */
 export interface UnplacedPod {
   readonly pod: CapacityPod;
   readonly why: string;
 }
 
 export interface Placement {
-  /** The pods that are made anew elsewhere. */
+  /** The pods that have to be scheduled on a remaining host. */
   readonly moving: readonly CapacityPod[];
   readonly unplaced: readonly UnplacedPod[];
-  /** The hosts that stay and that one of them may use, with what is free there now. */
+  /** The number of remaining hosts that at least one of these pods may use, and their current free CPU and memory. */
   readonly free: Amounts & { readonly hosts: number };
-  /** The share of the memory that pods ask for: on these hosts and the leaving ones, and afterwards on these alone. */
+  /** The fraction of memory that pods request on these hosts: now (with the leaving hosts), and after the change. */
   readonly memoryShare: readonly [now: number, afterwards: number];
 }
 
-/** A host that stays, as it fills. */
+/** A remaining host with its free capacity, which decreases as the simulation places pods on it. */
 interface FillingHost {
   readonly node: CapacityNode;
   readonly ports: Set<string>;
@@ -31,13 +31,10 @@ interface FillingHost {
   pods: number;
 }
 
-/** Sums of thousandths of a processor are not exact. */
+/** The tolerance for floating-point errors in sums of millicores. */
 const cpuRounding = 1e-6;
 
-/**
- * @param leaving the names of the Nodes that leave
- * @param first pods that are placed before the others, also if they are waiting for a host already
- */
+/** @param hasPriority selects the pods to place first, including those that are already pending */
 export function placePods(
   { nodes, pods: all, volumes }: CapacityFacts,
   leaving: ReadonlySet<string>,
@@ -96,7 +93,7 @@ function putOn(host: FillingHost, { asks, hostPorts }: CapacityPod): void {
   for (const port of hostPorts) host.ports.add(port);
 }
 
-/** The host with most memory free among those that fit; or else the rule that the last of them fail. */
+/** Returns the suitable host with the most free memory, or the reason why no host is suitable. */
 function hostFor(
   pod: CapacityPod,
   ofVolumes: readonly NodeTerms[],
@@ -137,7 +134,7 @@ function hostFor(
 const hasLabels = ({ labels }: CapacityNode, wanted: Labels): boolean =>
   [...wanted].every(([key, value]) => labels.get(key) === value);
 
-/** Its node selector and its node affinity allow that Node. */
+/** Checks whether the pod's node selector and node affinity allow this Node. */
 export const suitsLabels = ({ selector, near }: CapacityPod, node: CapacityNode): boolean =>
   hasLabels(node, selector) && meetsNodeTerms(near, node);
 

@@ -1,4 +1,4 @@
-/** Moves etcd's leadership away from a member that leaves. */
+/** Moves etcd's leadership away from a leaving member. */
 import { quorum, quorumState } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
@@ -18,17 +18,16 @@ import {
   runEtcdctl,
 } from "./apply-view.ts";
 
-/** Seconds until the others must have another leader. */
+/** The time, in seconds, within which the other members must elect a new leader. */
 const electionTime = 60;
 
-/** Hands over to a healthy staying member; if `move-leader` is missing after all, stops the leader gracefully. */
+/** Transfers leadership to a healthy remaining member. If etcdctl lacks `move-leader`, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
   handOverLeadership(context, step.host, step.member, step.to);
 
 /**
- * Leadership off a member that leaves; one that does not lead is left alone.
- * @param host where its etcd runs
- * @param to preferred; another healthy staying member when it is ill by now
+ * Transfers leadership away from `member`, which runs on `host`. Does nothing if that member is not the leader.
+ * @param to the preferred new leader; if it has become unhealthy, another healthy member is chosen
  */
 export async function handOverLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await pollUntilDone(
@@ -44,7 +43,7 @@ export async function handOverLeadership(context: StepContext, host: string, mem
       await requireChangeAllowed(context);
       const output = await requestLeaderMove(context, host, heir);
       if (!isNotOffered(output)) return { seen: `${describeLeaders(views)}; ${reasonIn(output)}` };
-      // stopping the leader costs a vote: with too few others, the removal itself ends its leadership
+      // Stopping the leader loses a vote. If the others are too few for a quorum, let the removal end its leadership.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.say("move-leader is not offered there: stopping the leaving etcd gracefully instead");
       await switchEtcdOff(context, host);
@@ -54,17 +53,17 @@ export async function handOverLeadership(context: StepContext, host: string, mem
   );
 }
 
-/** Seconds until a stopping etcd no longer leads: it gives its clients 10, and the kubelet kills it after 30. */
+/** How long a stopping etcd may remain leader. It waits 10 s for clients, and the kubelet kills it after 30 s. */
 const gracefulEndTime = 40;
 
 /**
- * A stopping etcd closes its port at once, and leads on until its clients have gone. Removing it meanwhile leaves the
- * others without a leader for seconds, so this waits. If it leads for longer, its removal ends its leadership.
+ * Waits for a stopping etcd to give up leadership. It closes its port at once, but remains leader until its clients
+ * have gone, and removing it during that time leaves etcd without a leader for seconds. A timeout is not an error.
  */
 export const waitForHandover = (context: StepContext, member: string): Promise<void> =>
   waitForOtherLeader(context, member, Date.now() + gracefulEndTime * 1000);
 
-/** @param end when to give up without an error; otherwise the wait fails after `electionTime` */
+/** @param giveUpAt the time at which to return without an error; by default the wait fails after `electionSeconds` */
 async function waitForOtherLeader(context: StepContext, member: string, end = Infinity): Promise<void> {
   await pollUntilDone(context, `another member than ${member} leads etcd`, electionTime, async () => {
     const { leader, seen } = await askWhoLeads(context);
@@ -79,7 +78,7 @@ function chooseNextLeader(views: readonly MemberView[], preferred: string): stri
   return ids.includes(preferred) ? preferred : ids[0];
 }
 
-/** @returns etcdctl's output, or "no answer" if that was lost */
+/** Returns etcdctl's output, or "no answer" if the remote command failed. */
 async function requestLeaderMove(context: StepContext, host: string, to: string): Promise<string> {
   try {
     return await runEtcdctl(context, host, ["move-leader", to], "moving etcd's leadership");
@@ -91,8 +90,8 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
 }
 
 /**
- * Stops the leaving leader, which makes etcd 3.2 hand over, and waits for another leader.
- * @throws Refusal when the others are too few or too ill for that
+ * Stops the leaving leader, which makes etcd 3.2 transfer leadership, and waits for a new leader.
+ * @throws Refusal if too few of the other members are healthy
  */
 export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
   const { host, member } = step;

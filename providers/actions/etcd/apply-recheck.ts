@@ -1,4 +1,4 @@
-/** Judges a member's removal anew: the preview may be minutes old, and earlier removals have changed the facts. */
+/** Checks again that a member can be removed. The preview may be minutes old, and earlier removals change the facts. */
 import type { ObservedMember } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
@@ -6,23 +6,23 @@ import { isReachable } from "../../formats/facts.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
 import { etcdRefusals } from "./health.ts";
 
-/** Seconds to wait for a passing fault: etcd says `unhealthy cluster` for about 5 s after any restart. */
+/** Seconds to wait for a temporary fault to clear. etcd reports `unhealthy cluster` for about 5 s after any restart. */
 export const etcdPatience = 90;
 
-/** 1, 2, 4, 8, 16, 16 … seconds between two tries. */
+/** Waits 1, 2, 4, 8 and then always 16 seconds between attempts. */
 export const growingPause = (tries: number): number => Math.min(2 ** tries, 16);
 
 export interface RemovalJudgement {
   readonly refusals: readonly Refusal[];
-  /** They do not pass by themselves. */
+  /** True if waiting will not clear the refusals, because etcd has an alarm. */
   readonly lasting: boolean;
-  /** As the first healthy staying member lists them; empty when there is none. */
+  /** The members as listed by the first healthy remaining member. Empty if no such member exists. */
   readonly members: readonly ObservedMember[];
-  /** The leaving host answers. */
+  /** Whether the leaving host is reachable. */
   readonly reachable: boolean;
 }
 
-/** Asks every master and host of etcd anew. */
+/** Queries every master and etcd host again, bypassing the cache. */
 export async function judgeRemovalNow(
   { session, change: wanted }: StepContext,
   leaving: string,
@@ -33,7 +33,7 @@ export async function judgeRemovalNow(
   const members = view === undefined ? [] : observedMembers(world, change, view.etcd);
   const alarms = Object.values(world.hosts).flatMap((facts) => (isReachable(facts) ? (facts.etcd?.alarms ?? []) : []));
   return {
-    // the plan's order is judged too: if a member has died since, another order may be safer
+    // This also checks the planned order. If a member has died since the preview, another order may be safer.
     refusals: etcdRefusals(world, change, [leaving]),
     lasting: alarms.length > 0,
     members,

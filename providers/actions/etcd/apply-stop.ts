@@ -1,4 +1,4 @@
-/** Switches a host's etcd off, so that it stays off. */
+/** Stops etcd on a host, and prevents it from starting again. */
 import { hasEtcdService } from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -11,7 +11,7 @@ export async function stopEtcdService(context: StepContext, { host }: { readonly
   await waitUntilClosed(context, host, etcdPod.port);
 }
 
-/** Its service, or else its static pod. */
+/** Disables the etcd service if the host has one, and otherwise the static pod. */
 export async function switchEtcdOff(context: StepContext, host: string): Promise<void> {
   const facts = (await context.session.hosts({ [host]: remoteHostOf(context, host).address }))[host];
   if (isReachable(facts) && hasEtcdService(facts)) await stopEtcdService(context, { host });

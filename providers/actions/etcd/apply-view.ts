@@ -1,4 +1,4 @@
-/** Asks the hosts of etcd for their current view of it. */
+/** Queries the etcd hosts for their current view of the members and the leader, and runs etcdctl on them. */
 import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { type EtcdFacts, masterFacts } from "../../cluster/master/facts.ts";
@@ -13,7 +13,7 @@ import { queryHost } from "../../remote/host/host.ts";
 
 export interface MemberView {
   readonly host: string;
-  /** Undefined when it could not be asked: `seen` says why. */
+  /** Undefined if the member could not be queried. In that case, `seen` has the reason. */
   readonly etcd: EtcdFacts | undefined;
   readonly seen: string;
 }
@@ -23,7 +23,7 @@ const memberViewScript = (address: string): string =>
 value via $via
 ${etcdQuestions}`);
 
-/** A host's own member. Never throws. */
+/** Queries the member that runs on this host. Never throws. */
 export async function askMember(context: StepContext, host: string): Promise<MemberView> {
   const remote = remoteHostOf(context, host);
   const options = { what: "asking etcd", deadline: 60 };
@@ -36,7 +36,7 @@ export async function askMember(context: StepContext, host: string): Promise<Mem
 export const askStayingMembers = (context: StepContext): Promise<MemberView[]> =>
   Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => askMember(context, host)));
 
-/** All member ids, from `first` or else the next staying host that answers; undefined if none does. */
+/** Returns all member ids, from `first` or the next remaining host that responds. Undefined if none responds. */
 export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
   const others = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== first);
   for (const host of [first, ...others]) {
@@ -46,7 +46,7 @@ export async function listMemberIds(context: StepContext, first: string): Promis
   return undefined;
 }
 
-/** The leader that every one of them names; undefined when they do not, or there is none. */
+/** Returns the leader that all members report, or undefined if they disagree or have no leader. */
 export function agreedLeader(views: readonly MemberView[]): string | undefined {
   const leaders = new Set(views.map(({ etcd }) => etcd?.status?.leaderId ?? noLeader));
   const [leader = noLeader] = leaders;
@@ -61,10 +61,10 @@ export const describeLeaders = (views: readonly MemberView[]): string =>
     )
     .join("; ");
 
-/** No leader, as etcd's status has it. */
+/** The leader id that etcd's status reports when there is no leader. */
 export const noLeader = "0";
 
-/** The leader that all hosts of etcd name, or `noLeader`. Asks for the status only: all else waits for a leader. */
+/** Returns the leader that all etcd hosts report, or `noLeader`. Only the status query works without a leader. */
 export async function askWhoLeads(context: StepContext): Promise<{ leader: string; seen: string }> {
   const options = { what: "asking who leads etcd", deadline: 30 };
   const answers = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
@@ -86,7 +86,7 @@ export async function askWhoLeads(context: StepContext): Promise<{ leader: strin
   return { leader: others.length === 0 ? first : noLeader, seen: all.map(({ seen }) => seen).join("; ") };
 }
 
-/** Runs etcdctl (v3) against a host's own member. The exit status is ignored: `master-exec` loses it. */
+/** Runs etcdctl (v3) against the host's own member. Ignores the exit status, which `master-exec` does not pass on. */
 export async function runEtcdctl(
   context: StepContext,
   host: string,

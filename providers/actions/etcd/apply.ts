@@ -1,4 +1,4 @@
-/** etcd's membership: the removal of one member, judged anew, and the proof that those in it are healthy. */
+/** Removes an etcd member, verifies that the other members are healthy, and sets the removed member's data aside. */
 import { setAsideScript } from "../../cluster/etcd/shell.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -23,13 +23,13 @@ import {
 
 type RemoveMemberStep = Step<"remove-member">;
 
-/** Answers after which another try may succeed. Only the member list tells whether a change happened. */
+/** Matches etcdctl errors that are worth a retry. Only the member list shows whether the change took effect. */
 export const passingAnswers =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
 
 /**
- * Removes a member by id through a staying one. Each try is judged on fresh facts; a lost answer is read back.
- * @throws Refusal naming what was seen, when it may not be removed now
+ * Removes a member by id, through a remaining member. Each attempt first repeats the safety checks on fresh facts, and
+ * afterwards reads the member list, in case etcd's response was lost. Throws a Refusal if the removal is unsafe.
  */
 export async function removeMember(context: StepContext, step: RemoveMemberStep): Promise<void> {
   const end = Date.now() + etcdPatience * 1000;
@@ -56,7 +56,7 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
         await waitForHandover(context, step.member);
         return { seen: "it led, and did not serve any more" };
       }
-      // an election since the plan was made may have made it the leader
+      // The member may have been elected leader since the plan was made.
       if (member?.leader === true && member.healthy && judged.reachable && !askedToStepAside) {
         askedToStepAside = true;
         await handOverLeadership(context, step.of, step.member);
@@ -86,7 +86,7 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
   await waitUntilSettled(context, rest);
 }
 
-/** @returns etcdctl's output, or "no answer" if that was lost */
+/** Returns etcdctl's output, or "no answer" if the response was lost. */
 export async function requestMemberChange(
   context: StepContext,
   host: string,
@@ -105,7 +105,7 @@ export async function requestMemberChange(
   }
 }
 
-/** Waits until every staying member is healthy, lists exactly `rest` and names one leader: twice, 2 s apart. */
+/** Waits until all remaining members are healthy, list exactly `memberIds` and agree on a leader, twice, 2 s apart. */
 export async function waitUntilSettled(context: StepContext, rest: readonly string[]): Promise<void> {
   let good = 0;
   await pollUntilDone(
@@ -129,7 +129,7 @@ function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly strin
   if (etcd === undefined) return [`${host}: ${seen}`];
   const ids = etcd.members.map(({ id }) => id);
   const same = ids.toSorted().join() === rest.toSorted().join();
-  // an unstarted member is no fault if this change removes it too
+  // A member that has not started is acceptable if this change removes it too.
   const goes = new Set(leavingHostNames(change).flatMap((name) => matchingMembers(name, change, etcd.members)));
   return [
     ...(same ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
@@ -140,7 +140,7 @@ function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly strin
   ];
 }
 
-/** Renames the data of a host that is no member any more and runs no etcd. */
+/** Renames etcd's data directory on a host that is no longer a member and no longer runs etcd. */
 export async function setAsideData(context: StepContext, step: Step<"set-aside-data">): Promise<void> {
   const { host } = step;
   const { change } = context;

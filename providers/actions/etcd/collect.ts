@@ -1,4 +1,4 @@
-/** Asks all members of etcd at once, through a staying host, for their revision and the hash of their data. */
+/** Queries all etcd members at once, through a remaining host, for their revision and the hash of their data. */
 import {
   type MemberAddress,
   type MemberSurvey,
@@ -17,11 +17,11 @@ import { ifReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 
-/** Data counts as different only after so many looks. */
+/** The members' data counts as different only if it still differs after this many attempts. */
 const mostLooks = 3;
 const secondsBetweenLooks = 2;
 
-/** Reads `world.survey` when a member is to be removed. Never throws: what could not be asked is `unknown`. */
+/** Collects `world.survey` if a member is to be removed. Never throws: a failed query gives `unknown`. */
 export async function surveyMembers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   if (!leavingHostNames(change).some((name) => matchingMembers(name, change, listed).length > 0)) return {};
@@ -30,7 +30,7 @@ export async function surveyMembers(session: FactSource, world: World, change: C
     ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,
   );
   let best: World["survey"];
-  // a second one, where the first could not reach all that stay
+  // Try a second host if the first could not reach all remaining members.
   for (const [name, address] of through.slice(0, 2)) {
     const survey = await session.driver.probes.members(session.host(name, address), members);
     if ("members" in survey && coversStayingMembers(survey, change)) return { survey };
@@ -42,7 +42,7 @@ export async function surveyMembers(session: FactSource, world: World, change: C
 const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
   Object.entries(members).every(([name, { status }]) => status !== undefined || !staysAs(name, change, "etcd"));
 
-/** @throws RemoteError when the host cannot be asked */
+/** @throws RemoteError if the host cannot be queried */
 export async function surveyThrough(
   host: Pick<RemoteHost, "name" | "address" | "ask">,
   members: Readonly<Record<string, MemberAddress>>,

@@ -1,4 +1,4 @@
-/** Reasons besides the quorum against removing a member: differing data, expiring certificates, silent members. */
+/** Checks that a member's removal is safe: no differing data, expiring certificates or unresponsive members. */
 import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../../cluster/etcd/member-survey.ts";
 import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../../cluster/etcd/quorum.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
@@ -12,12 +12,12 @@ import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** A staying host's certificate is refused with fewer than `leastDays` left, and noted with fewer than `fewDays`. */
+/** A remaining host's certificate causes a refusal with under `minDays` left, and a note with under `warningDays`. */
 const leastDays = 7;
 const fewDays = 30;
 const day = 86_400;
 
-/** Refuses only while a member is still to be removed; expiring certificates are noted in any case. */
+/** Refuses only while a member still has to be removed. Expiring certificates are always reported. */
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
   const observed = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
@@ -40,15 +40,15 @@ export const etcdHealth: PreflightCheck = (world, change) => {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
     passing: refuseSilentMembers(survey, world, change),
     notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
-    // no etcd of a stock 3.11 has hashes
+    // This note is routine, because the etcd that comes with 3.11 cannot hash its data.
     routine: noteMissingHashes(survey),
   };
 };
 
 /**
- * Every reason not to remove a member now; none when no leaving host has one any more.
- * @param world seen with its survey
- * @param planned the leaving hosts in the order of the plan that is being carried out
+ * Returns every reason not to remove a member now, or nothing if no leaving host is still a member.
+ * @param world facts that include the survey of the members
+ * @param planned the leaving hosts, in the order of the plan that is being applied
  */
 export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
@@ -64,9 +64,9 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
 interface CertificateEnd {
   readonly text: string;
   readonly host: string;
-  /** The certificate's file; empty if the text is about several. */
+  /** The certificate's path. Empty if the text is about several certificates. */
   readonly path: string;
-  /** Undefined: not known. */
+  /** The days until expiry, if known. */
   readonly days?: number;
 }
 
@@ -85,13 +85,13 @@ const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
       );
 };
 
-/** Certificates on a host that have expired or are about to: etcd's, and those of its API and controllers. */
+/** Refuses certificates that have expired or expire soon. The flags select etcd's, and the API's and controllers'. */
 export const refuseEndingCertificates = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
   endingCertificates(name, facts, true)
     .filter(({ path, days = leastDays }) => days < leastDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
     .map(certificateRefusal);
 
-/** A staying host's certificates that expire soon, or whose expiry is unknown. */
+/** Returns the host's certificates that expire soon, or whose expiry is unknown. */
 function endingCertificates(
   name: string,
   facts: World["hosts"][string] | undefined,
@@ -123,7 +123,7 @@ function inDays(seconds: number): string {
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
-/** Members that are taken out on their own may be the damaged ones, if those that stay agree and are the majority. */
+/** Accepts differing data only on hosts that leave just etcd, and only if the others agree and are a majority. */
 function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const groups = differingData(survey);
   const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
@@ -138,7 +138,7 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   ];
 }
 
-/** A staying member must answer the survey; a leaving one may be dead. Other checks report ill members. */
+/** Refuses healthy remaining members that did not respond to the survey. Other checks report unhealthy members. */
 const refuseSilentMembers = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
   Object.entries(survey.members)
     .filter(([name, { status }]) => status === undefined && staysAs(name, change, "etcd"))
@@ -177,7 +177,7 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
   ];
 }
 
-/** Minor releases that differ are refused. */
+/** Reports different patch versions. Different minor versions are refused by another check. */
 function notePatchVersions(observed: readonly ObservedMember[]): string[] {
   const known = observed.filter(({ version }) => version !== "");
   if (haveSeveralVersions(observed) || new Set(known.map(({ version }) => version)).size <= 1) return [];

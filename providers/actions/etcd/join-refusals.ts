@@ -1,4 +1,4 @@
-/** The reasons not to add a master's member to etcd. It counts for the quorum at once, before it runs. */
+/** The reasons to refuse adding a master to etcd. A new member counts toward the quorum even before it has started. */
 import { type MasterFacts, hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
@@ -10,7 +10,7 @@ import { refuseEndingCertificates } from "./health.ts";
 
 const secondMember = "second-member";
 
-/** Every member must be healthy, and free of alarms. */
+/** Refuses unless every member is healthy and has no alarms. */
 export function objectionsOfMembers(host: string, world: World, change: Change): Refusal[] {
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
@@ -26,7 +26,7 @@ export function objectionsOfMembers(host: string, world: World, change: Change):
   return [...ill, new Refusal(secondMember, text, { risks: [secondMember] })];
 }
 
-/** What would keep its etcd from starting, or the others from talking to it. */
+/** Finds problems that would prevent the host's etcd from starting, or the other members from connecting to it. */
 export function* objectionsOfHost(host: string, world: World, change: Change): Generator<Refusal> {
   const facts = ifReachable<MasterFacts>(world.hosts[host]);
   if (facts === undefined) return;

@@ -1,4 +1,4 @@
-/** Plans the return of a master's member: its files ready, the member added and in step. */
+/** Plans how a master rejoins etcd: prepare its files, add its member, and wait for the member to catch up. */
 import { enableManifestCommand } from "../../cluster/commands.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
@@ -15,12 +15,11 @@ import { etcdConfOf, etcdOffSteps, setAsideStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    /** Starts the host's etcd pod, adds its member unless that is there, and waits until it is as far as the others. */
+    /** Starts the host's etcd pod, adds its member if that is missing, and waits until the member has caught up. */
     "join-member": { readonly joining: NamedMember; readonly through: string };
   }
 }
 
-/** The steps on the joining hosts themselves. */
 export const planJoiningHosts: Planner = (world, change) => {
   if (rejoiningMasters(change).length === 0) return [];
   const view = stayingEtcd(world, change);
@@ -34,7 +33,7 @@ export const planJoiningHosts: Planner = (world, change) => {
   });
 };
 
-/** etcd.conf comes before the data goes: started on an empty folder with the old file, etcd would found a cluster. */
+/** Edits etcd.conf before moving the data away. With the old file and no data, etcd would create a new cluster. */
 function preparingSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
   const facts = requireMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);

@@ -1,4 +1,4 @@
-/** Steps on a host of etcd that several plans share. */
+/** Steps and facts about an etcd host that several plans share. */
 import { unitCommand } from "../../cluster/commands.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
@@ -16,7 +16,7 @@ import { disableManifestSteps } from "../static-pods/plan.ts";
 
 export const serviceOffCommands = [unitCommand("disable --now", etcdUnit)];
 
-/** Switches off what runs etcd there, a service or a static pod. */
+/** Plans to stop and disable etcd on the host, whether it runs as a service or as a static pod. */
 export function etcdOffSteps(facts: MasterFacts, host: string): Step[] {
   if (!hasEtcdService(facts)) return disableManifestSteps(facts, host, etcdPod.manifest, etcdPod.port, false);
   const title = "etcd service off: stopped and disabled, until port 2379 is closed";
@@ -30,7 +30,7 @@ export const setAsideStep = (host: string): Step => ({
   commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
 });
 
-/** @throws Unanswered when it could not be read */
+/** @throws FactsUnavailable if etcd.conf could not be read */
 export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
   const facts = requireMasterFacts(world, host);
   const file = facts.files.etcdConf;
@@ -42,8 +42,8 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
 export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;
 
 /**
- * Where etcd of a host is asked: as its manifest says, or else at its declared address.
- * @throws Refusal when the manifest names another host
+ * Returns the etcd endpoint in the host's manifest (`named` is then true), or else the one at its declared address.
+ * @throws Refusal if the manifest refers to another host
  */
 export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {
   const { manifest } = requireMasterFacts(world, host).files;

@@ -1,4 +1,4 @@
-/** Who is to be first in `[masters]` and `[etcd]`: openshift-ansible takes that host for the holder of the CA. */
+/** Decides which host must be first in `[masters]` and `[etcd]`. openshift-ansible expects the CA on that host. */
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavingHostNames, returningMasters } from "../../engine/model/change-hosts.ts";
@@ -19,8 +19,8 @@ export const holdersAfterRemoval = (world: World, change: Change): readonly Firs
   firstsWithout(leavingHostNames(change), change, authorityHolders(world, change));
 
 /**
- * A master that comes back may be first again, unless the CA that it handed over has signed since, or a removal in the
- * same run needs the holders first.
+ * Returns the hosts that must stay first in their groups when a master returns. The returning master may be first
+ * again, unless its former CA has issued a certificate since, or a removal in the same run needs the CA holders first.
  */
 export function holdersAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
   const ofRemoval = holdersAfterRemoval(world, change);

@@ -1,4 +1,4 @@
-/** The hosts that leave, as the inventory sees them. */
+/** Finds the names, groups and `host_vars` of the leaving hosts in the inventory, and computes the edited inventory. */
 import { type InventoryFacts, hostVarsOf } from "../../cluster/inventory/facts.ts";
 import { editFolder } from "../../cluster/inventory/ignored-files.ts";
 import {
@@ -21,13 +21,13 @@ import { truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { holdersAfterRemoval } from "./ca-hosts.ts";
 
-/** So many hosts or paths are named in a title. */
+/** The maximum number of hosts or paths that a step's title lists. */
 export const mostInTitle = 5;
 
 export const leavesAsNode = (name: string, change: KnownHosts): boolean =>
   leavesAs(name, change, "node") && !leavesAs(name, change, "master");
 
-/** Masters and nodes leave every group but those of the roles that they keep; other hosts leave only `[etcd]`. */
+/** Masters and nodes leave all groups, except those of the roles that they keep. Other hosts leave only `[etcd]`. */
 export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
   leavingHostNames(change).map((name) => {
     const identity = identityOf(name, change);
@@ -40,7 +40,7 @@ export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
     return keeps.length === 0 ? identity : { ...identity, keeps };
   });
 
-/** Those of which the inventory keeps no line. */
+/** Returns the leaving hosts that will have no line left in the inventory. */
 export const leavingWholly = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
   leavingIdentities(change).filter((host) =>
     host.onlyEtcd
@@ -52,7 +52,7 @@ export const leavingWholly = (all: Inventories, change: KnownHosts): LeavingIden
 const groupsLeftBy = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
   onlyEtcd ? "[etcd]" : keeps ? `every group but ${formatGroups(keeps)}` : "every group";
 
-/** `take a out of every group and b out of [etcd]`. */
+/** Returns a title such as `take a out of every group and b out of [etcd]`. */
 export function takingOut(hosts: readonly LeavingIdentity[]): string {
   const rank = ({ onlyEtcd, keeps = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keeps.length);
   const parts = [
@@ -67,20 +67,20 @@ export function takingOut(hosts: readonly LeavingIdentity[]): string {
   return `take ${parts.join(" and ")}`;
 }
 
-/** The holders of the authorities are put first only when a master or a member is among the hosts that leave. */
+/** The CA holders are moved to the top of their groups only if a master or an etcd member leaves. */
 export const firstsWithout = (
   names: readonly string[],
   change: KnownHosts,
   holders: readonly FirstOfGroup[],
 ): readonly FirstOfGroup[] => (names.every((name) => leavesAsNode(name, change)) ? [] : holders);
 
-/** Every name that the inventory has for these hosts. */
+/** Returns every name that the inventory uses for these hosts. */
 export function namesOfLeaving(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
   const all = inventory.texts.read();
   return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(all, host)]));
 }
 
-/** Files and folders of `host_vars` of the hosts that leave, under every name that the inventory has for them. */
+/** Returns the leaving hosts' files and folders in `host_vars`, under every name that the inventory uses for them. */
 export function varsOfLeaving(inventory: InventoryFacts, change: Change): string[] {
   if ((inventory.hostVars ?? []).length === 0) return [];
   return hostVarsOf(
@@ -92,7 +92,7 @@ export function varsOfLeaving(inventory: InventoryFacts, change: Change): string
   );
 }
 
-/** Names that only their `host_vars` tie to a leaving host, also those whose lines are gone already. */
+/** Returns the aliases that only `host_vars` links to a leaving host, even if their inventory lines are gone. */
 export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
   const { hosts } = texts.beside;
   if (hosts.size === 0) return new Set();
@@ -110,6 +110,5 @@ export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Se
   ]);
 }
 
-/** What the plan makes of the files. */
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
   editFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));

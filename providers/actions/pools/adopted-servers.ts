@@ -1,4 +1,4 @@
-/** The pools with the masters that a scale-up has left out of them. */
+/** Adds server lines for adopted masters that a scale-up did not put into the haproxy pools. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { adoptedMasters, hasOperation, leavingMasters } from "../../engine/model/change-hosts.ts";
 import { establishedMasters } from "../../engine/model/joining.ts";
@@ -11,8 +11,8 @@ import { addHostServers } from "../../formats/haproxy/new-servers.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /**
- * The configuration with the adopted masters that it has no line for; whoever has one was put there on purpose.
- * @throws Refusal where a line would be a guess
+ * Adds server lines for the adopted masters that have none. Existing lines are assumed to be intentional.
+ * @throws Refusal if the correct line cannot be derived with certainty
  */
 export function adoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
   const identity = (name: string) => identityAtBalancer(facts, name, change);
@@ -24,13 +24,13 @@ export function adoptedServers(facts: BalancerFacts, change: Change): { config: 
   return { config, added };
 }
 
-/** The facts once this configuration is written and loaded. */
+/** Returns the facts as they will be once this configuration is written and loaded. */
 export function balancerWith(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
   const written = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
   return { ...facts, config: new HaproxyConfig(written), unloaded: false };
 }
 
-/** The world as the steps after those of the load balancers find it. */
+/** Returns the World as it will be once the adopted masters have been added to the load balancers. */
 export function withAdoptedServers(world: World, change: Change): World {
   if (!hasOperation(change, "adoption")) return world;
   const balancers = mapValues(world.balancers, (facts) =>

@@ -1,4 +1,4 @@
-/** Drains servers of one haproxy: no new connections, and a wait for the open ones. */
+/** Drains servers of one haproxy: stops new connections to them, and waits for the open connections to close. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { drainScript, haproxyOutput, tellScript } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, drainLimits, runtimeCommand } from "../../cluster/haproxy/server-state.ts";
@@ -7,15 +7,15 @@ import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-
 import { runWithProgress } from "../../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./collect.ts";
 
-/** `servers` is empty where a reload has taken them out already; `peers` are their `address:port`. */
+/** `servers` is empty if a reload has already removed them. `peers` has the `address:port` of each drained server. */
 interface DrainedServers {
   readonly servers: readonly PoolServer[];
   readonly peers: readonly string[];
-  /** Runtime commands that follow the wait. */
+  /** The haproxy runtime commands to send after the wait. */
   readonly then: readonly string[];
 }
 
-/** Open sessions are waited for, bounded: a watch never ends by itself, the API ends it. */
+/** The wait has a time limit, because a watch connection stays open until the API server closes it. */
 export async function drainServers(
   context: StepContext,
   name: string,
@@ -56,7 +56,7 @@ export async function drainServers(
 }
 const openConnections = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
 
-/** Puts drained servers back into service; it is no error if one is gone by now. */
+/** Puts drained servers back into service. A server that no longer exists is not an error. */
 export async function undrainServers(
   context: StepContext,
   name: string,

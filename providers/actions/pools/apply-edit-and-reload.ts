@@ -1,4 +1,4 @@
-/** Files of one haproxy: edit, check, load, prove; everything back if it is not proved. */
+/** Edits the configuration of one haproxy, reloads it and verifies the result. Rolls back if any of this fails. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { unitShell } from "../../cluster/haproxy/probe.ts";
 import {
@@ -20,15 +20,15 @@ import { haproxySettings, proofSeconds } from "./collect.ts";
 export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: what }));
 
-/** The servers that an edit drops; those that were drained for it. */
+/** The servers that an edit removes (`gone`), and the servers that were drained before the edit. */
 interface DroppedServers {
   readonly gone: readonly PoolServer[];
   readonly drained: readonly PoolServer[];
-  /** Called as soon as haproxy sends them nobody, while it still checks the others. */
+  /** Called as soon as haproxy stops sending new connections to these servers, before the others are verified. */
   readonly loaded?: () => void;
 }
 
-/** Edits, loads and proves; on failure it restores the old files, and reports how both went. */
+/** On failure, restores the old files and throws an error that describes both the failure and the rollback. */
 export async function editLoadProve(
   context: StepContext,
   name: string,
@@ -40,7 +40,7 @@ export async function editLoadProve(
   const done: FileReplacement[] = [];
   try {
     for (const edit of edits) {
-      // a drain may have lasted longer than pulumi
+      // Pulumi may have exited during the preceding drain.
       await requireChangeAllowed(context);
       await editCheckedFile(context, name, facts, edit);
       done.push(edit);
@@ -54,7 +54,7 @@ export async function editLoadProve(
       await undrainServers(context, name, facts, leaving.drained);
       throw error;
     }
-    // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
+    // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
     const why = messageOf(error);
     context.say(`not proved, putting back what was there: ${why}`);
@@ -66,7 +66,7 @@ export async function editLoadProve(
   }
 }
 
-/** haproxy checks the new file together with the others, as the unit would load them. */
+/** Has haproxy validate the new file together with the other files, in the way that the systemd unit loads them. */
 function editCheckedFile(
   context: StepContext,
   name: string,
@@ -82,7 +82,7 @@ function editCheckedFile(
   );
 }
 
-/** @throws Error with what the reload said, or with what was not so in the end */
+/** @throws Error with the output of the failed reload, or with the expectations that were not met in time */
 export async function loadAndProve(
   context: StepContext,
   name: string,
@@ -118,7 +118,7 @@ export async function loadAndProve(
   );
 }
 
-/** The old files are in place again; says in which state they left haproxy. */
+/** Restores the old files, and returns a description of the state in which haproxy is left. */
 async function restoreOldFiles(
   context: StepContext,
   name: string,
@@ -134,7 +134,7 @@ async function restoreOldFiles(
       await undrainServers(context, name, facts, drained);
       return `not taken back: ${path} is no longer as we left it, so it stays as somebody wrote it; look at it`;
     }
-    // no check: it is what haproxy ran with
+    // The old file needs no validation, because haproxy was running with it.
     const before = { path, text: file.text, sha256: file.sha256 };
     await applyEdit(context, host, { before, after: edit.before.text });
   }
@@ -144,7 +144,7 @@ async function restoreOldFiles(
   );
   try {
     await loadAndProve(context, name, facts, wanted, "load");
-    await undrainServers(context, name, facts, drained); // a state file may have kept it out
+    await undrainServers(context, name, facts, drained); // A state file may have preserved the drain.
     return "taken back, and the old configuration is loaded and proved again";
   } catch (error) {
     const why = messageOf(error);

@@ -1,4 +1,4 @@
-/** A master that stays is out of service in every load balancer while its API restarts, and comes back. */
+/** Takes a remaining master out of service in every load balancer while its API restarts, then puts it back. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { tellScript } from "../../cluster/haproxy/scripts.ts";
 import {
@@ -20,8 +20,8 @@ import { editLoadProve, expectServers, loadAndProve } from "./apply-edit-and-rel
 import { awaitOthersUp, lookAtBalancer } from "./collect.ts";
 
 /**
- * Takes a master out of all haproxies, and waits for its sessions in all at the same time. Reloads go in turns.
- * @param meanwhile what else has to succeed, or the master is put back
+ * Takes a master out of all haproxies, and waits for its connections on all of them at once. Reloads are staggered.
+ * @param meanwhile work to run concurrently; if it fails, the master is put back
  */
 export async function takeOutOfPools(
   context: StepContext,
@@ -60,13 +60,13 @@ export async function takeOutOfPools(
       await reloadInTurns(context, reloads);
     });
   } catch (error) {
-    // the API will not restart, so the master goes back into service
+    // The API will not be restarted, so the master goes back into service.
     for (const name of touched) await tryPutBack(context, name, node);
     throw error;
   }
 }
 
-/** @param reloads load balancer → what is done there */
+/** @param reloads maps the name of each load balancer to the function that reloads it */
 async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
   for (const turn of balancerTurns([...reloads.keys()], context.change.settings)) {
     await requireChangeAllowed(context);
@@ -74,7 +74,7 @@ async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, 
   }
 }
 
-/** Never hides the failure before it; the next run puts back what this cannot. */
+/** Never throws, so that the original error is not hidden. If this fails, the next run puts the master back. */
 async function tryPutBack(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   try {
     await requireChangeAllowed(context);
@@ -85,12 +85,12 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
   }
 }
 
-/** A master comes back into service in one load balancer, proved UP. */
+/** Puts a master back into service in one load balancer, and verifies that its servers are UP. */
 export async function putBackInPools(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   await returnToPools(context, name, await lookAtBalancer(context, name), node);
 }
 
-/** Puts a master back into all haproxies: in turns where that needs a reload, the others meanwhile. */
+/** Puts a master back into all haproxies. Those that need a reload take turns, and the others run concurrently. */
 export async function putBackInAllPools(
   context: StepContext,
   names: readonly string[],
@@ -130,7 +130,7 @@ async function returnToPools(
     lines.filter(({ weightless }) => !weightless),
   );
   const edits = serviceEdits(name, facts, identity, false);
-  // without the runtime socket, reload even with no edit: a killed run may only have written the file
+  // Without a runtime socket, reload even if nothing is edited. An interrupted run may have skipped the reload.
   if (edits.length > 0 || !canSetState(facts)) return editLoadProve(context, name, facts, edits, back);
   const commands = lines.map((line) => runtimeCommand(facts, line, "ready"));
   await loadAndProve(context, name, facts, back, "look", tellScript(facts.socket, commands));

@@ -1,4 +1,4 @@
-/** Takes the leaving hosts out of the pools of one haproxy. */
+/** Applies the `balance` step, which adds and removes servers in the pools of one haproxy. */
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { withWorkBeside } from "../../remote/machine/concurrently.ts";
@@ -7,11 +7,11 @@ import { drainServers, undrainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp, lookAtBalancer } from "./collect.ts";
 
-/** Drops servers: drains them where that is possible, then edits, loads and proves, or puts everything back. */
+/** Drains the servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
-  // the plan's statistics may be a minute old
+  // The statistics in the plan may be a minute old.
   const now = on.stats === undefined ? on : await lookAtBalancer(context, name);
   await awaitOthersUp(context, name, now, serversNeedingOthers(step));
   if (drain.length === 0)

@@ -1,4 +1,4 @@
-/** One haproxy as it is now. */
+/** Queries the current state of one haproxy during a step. */
 import { type BalancerFacts, balancerFacts } from "../../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../../cluster/haproxy/probe.ts";
 import { type PoolServer, isRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
@@ -8,7 +8,7 @@ import { askAtApiPort } from "../../engine/model/api-ports.ts";
 import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 
-/** Seconds in which a load balancer must prove itself. */
+/** The time, in seconds, within which a load balancer must reach the expected state. */
 export const proofSeconds = 30;
 
 export const haproxySettings = (context: StepContext, name: string) => {
@@ -30,7 +30,7 @@ export async function lookAtBalancer(context: StepContext, name: string): Promis
   return facts;
 }
 
-/** Never leaves a pool without a server: waits until another is UP, unless the one that goes is DOWN anyway. */
+/** Waits until each pool has another server UP, so that none is left empty. A leaving server that is DOWN is exempt. */
 export async function awaitOthersUp(
   context: StepContext,
   name: string,

@@ -1,4 +1,4 @@
-/** Pools of one haproxy that have only leaving hosts, and which of them `lone-server` may give up. */
+/** Finds the haproxy pools that have only leaving hosts, and may be emptied if `lone-server` is acknowledged. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -11,9 +11,9 @@ import { type ServerLine, portPart, serversOfHost } from "../../formats/haproxy/
 import type { HaproxySettings } from "../../formats/settings.ts";
 
 /**
- * The titles of the sections that have only leaving hosts, except the pool of the API.
- * A pool is the API's if it gets the clients of the API's port, and no pool with a remaining master gets them too.
- * @param config the load balancer's, with the lines that are added first
+ * Returns the titles of the sections that contain only leaving hosts, except for the API's pool. A pool counts as the
+ * API's if it receives the traffic of the API port, and no pool with a remaining master receives that traffic too.
+ * @param config the haproxy configuration, including the server lines that the change adds first
  */
 export function dispensableSections(
   config: HaproxyConfig,
@@ -35,7 +35,7 @@ export function dispensableSections(
   );
   const getsApiPort = ({ section }: ServerLine): boolean => portsInto(section).some((port) => port === apiPort);
   const isApiServed = pools.some(([first]) => served.has(first.section.title) && getsApiPort(first));
-  // where the files do not show a pool's ports, any pool with a remaining master counts
+  // If the files do not show a pool's ports, the pool is needed unless another pool has a remaining master.
   const isNeeded = (server: ServerLine): boolean =>
     portsInto(server.section).length === 0 ? served.size === 0 : getsApiPort(server) && !isApiServed;
   return emptied.filter((server) => !isNeeded(server)).map(({ section }) => section.title);

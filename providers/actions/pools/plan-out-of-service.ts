@@ -19,10 +19,7 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
   title: `put ${master} back into the pools`,
 });
 
-/**
- * How a master goes out of service there while it restarts.
- * @throws Refusal when that cannot be done
- */
+/** Describes how this load balancer takes a master out of service for a restart. Throws a Refusal if it cannot. */
 export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
   const facts = requireBalancerFacts(world, change, balancer);
   const node = identityAtBalancer(facts, name, change);
@@ -37,7 +34,7 @@ export function describeTakeOut(world: World, balancer: string, name: string, ch
     .join("; ");
 }
 
-/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
+/** Returns the haproxies that would send clients to a reinstalled master's open port before its API is ready. */
 export function poolsToLeave(name: string, world: World, change: Change): string[] {
   if (
     returningHosts(change)[name]?.anew !== true ||
@@ -48,7 +45,7 @@ export function poolsToLeave(name: string, world: World, change: Change): string
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);
     const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
-    // a pending reload comes first, and resets the state at run time
+    // A pending reload runs first, and resets any state that was set through the runtime socket.
     return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
   });
 }

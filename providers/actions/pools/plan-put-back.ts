@@ -1,4 +1,4 @@
-/** Plans to put a host's server lines back into one haproxy: for a return, and after a blocked drain. */
+/** Plans to restore a host's server lines in one haproxy, when a master returns or after a drain was blocked. */
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -11,13 +11,13 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { planBalancer } from "./plan.ts";
 
 export interface BalancerReturn {
-  /** What is done at the load balancer; undefined: nothing can be, or has to be. */
+  /** Undefined if nothing needs to be done, or nothing can be done. */
   readonly step: Step<"balance"> | undefined;
-  /** Hosts that will not be in its pools all the same: name → why. */
+  /** The hosts that will still be missing from the pools, each with the reason. */
   readonly missing: Readonly<Record<string, string>>;
 }
 
-/** Plans to restore the lines of hosts that were to leave, at one haproxy. `change` must have them as staying. */
+/** Plans to restore the server lines of the given hosts in one haproxy. `change` must list these hosts as staying. */
 export function planBalancerReturn(
   world: World,
   change: Change,
@@ -32,7 +32,7 @@ export function planBalancerReturn(
   const facts = world.balancers[balancer];
   if (!isReachable(facts)) return none(facts?.unreachable ?? "it was not looked at");
   if (facts.config.files.length === 0) return none(`its configuration could not be read (${facts.filesSeen})`);
-  // only their lines are looked for; the servers of the others are proved UP besides
+  // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
   const masters = filterKeys(world.hosts, (name) => names.includes(name));
   try {
     const [step] = planBalancer(balancer, knownLines)({ ...world, hosts: masters }, change);
@@ -50,7 +50,7 @@ export function planBalancerReturn(
   }
 }
 
-/** Undefined: the host has all its lines. */
+/** Returns undefined if the host has all its server lines. */
 function whyServersMissing(
   config: HaproxyConfig,
   knownLines: KnownLines,

@@ -1,4 +1,4 @@
-/** LoadBalancerPool: server lines in and out, lost ones back, and out and in again around a restart. */
+/** Plans the edits of one haproxy: adds adopted masters, removes leaving hosts, and restores lost server lines. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import {
   type PoolServer,
@@ -46,30 +46,30 @@ import { dispensableSections } from "./emptied-pools.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     balance: {
-      /** The load balancer as it was seen. */
+      /** The facts about the load balancer at the time of planning. */
       readonly on: BalancerFacts;
       readonly edits: readonly FileReplacement[];
-      /** Adopted masters that get their first lines. */
+      /** The adopted masters that this step adds to the pools. */
       readonly added?: readonly string[];
-      /** At run time, before the edit. */
+      /** The servers to drain through the runtime socket before the edit. */
       readonly drain: readonly PoolServer[];
-      /** `address:port` of the servers that go: their open connections are waited for. */
+      /** The `address:port` of each removed server. The step waits for their open connections to close. */
       readonly peers: readonly string[];
-      /** Afterwards it must be without these, and have these UP. */
+      /** After the step, the servers in `gone` must be absent, and the servers in `up` must be UP. */
       readonly gone: readonly PoolServer[];
       readonly up: readonly PoolServer[];
-      /** Sections that lose their last server, as `lone-server` accepts. */
+      /** The sections that lose their last server, which requires the `lone-server` acknowledgement. */
       readonly emptied?: readonly string[];
     };
     "put-back": { readonly node: HostIdentity; readonly balancer: string };
   }
 }
 
-/** The dropped servers that may go only while another server of their pool is UP. */
+/** Returns the removed servers that may be removed only while another server in their pool is UP. */
 export const serversNeedingOthers = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
   gone.filter(({ section }) => !emptied.includes(section));
 
-/** The servers that stay must be UP. */
+/** Describes the servers that should be UP after the step but are not. Returns undefined if all are UP. */
 export function serversNotUp(step: Step<"balance">, world: World): string | undefined {
   const facts = world.balancers[step.host];
   const rows = isReachable(facts) ? (facts.stats ?? []) : [];
@@ -77,7 +77,10 @@ export function serversNotUp(step: Step<"balance">, world: World): string | unde
   return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
 }
 
-/** A name that does not resolve may be the leaving host, unless that host's line in the same pool is known. */
+/**
+ * Refuses a server name that does not resolve. It may be the leaving host, unless the pool has another line for that
+ * host.
+ */
 function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
   const all = allWithRole(change, "master");
   const names = Object.keys(all).map((name) => identityAtBalancer(facts, name, change));
@@ -103,7 +106,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
     }
 }
 
-/** A name that resolves to a leaving host and to others: neither keeping nor dropping its line would be right. */
+/** Refuses a name that resolves to both a leaving host and other hosts. Its line can be neither kept nor removed. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
   for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
@@ -123,9 +126,9 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
 }
 
 /**
- * Adds the adopted masters' lines, drops the leaving ones', restores lost lines of working ones, and makes up for a
- * killed run's reload. A master that still serves goes only once the adopted ones are proved UP.
- * @param knownLines where the lines of the masters that stay stood when they were last seen
+ * Also repeats a reload that an interrupted run missed. A master that still serves traffic is removed only after the
+ * adopted masters are verified to be UP.
+ * @param knownLines the last known positions of the remaining masters' server lines
  */
 export const planBalancer =
   (balancer: string, knownLines: KnownLines = {}): Planner =>
@@ -152,14 +155,14 @@ interface PoolsToPlan {
   readonly balancer: string;
   readonly settings: HaproxySettings;
   readonly knownLines: KnownLines;
-  /** Masters whose lost lines come back. */
+  /** The masters whose lost server lines are restored. */
   readonly back: readonly string[];
-  /** The configuration with the adopted masters, and those of them that it has gained. */
+  /** The configuration after adding the adopted masters, which are listed in `added`. */
   readonly grown: HaproxyConfig;
   readonly added: readonly string[];
 }
 
-/** One edit and one reload, or nothing. */
+/** Returns one step that edits and reloads haproxy, or no step if nothing has to change. */
 function balanceSteps(
   { balancer, settings, knownLines, back, grown, added }: PoolsToPlan,
   facts: BalancerFacts,
@@ -239,7 +242,7 @@ function hasUnloadedEdit(world: World, balancer: string): boolean {
   return isReachable(facts) && facts.unloaded;
 }
 
-/** Masters that stay and work, of which a pool has lost a line that can be put back. */
+/** Returns the remaining, ready masters that have lost a server line which can be restored. */
 function mastersWithLostLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
   const facts = world.balancers[balancer];
   if (Object.entries(knownLines).length === 0 || !isReachable(facts) || facts.config.files.length === 0) return [];
@@ -250,7 +253,7 @@ function mastersWithLostLines(world: World, change: Change, balancer: string, kn
   });
 }
 
-/** API servers of the masters that stay and take traffic. */
+/** Returns the API server entries of the remaining masters, except those that are disabled or have weight 0. */
 const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change): PoolServer[] =>
   stayingMasters(change).flatMap((name) =>
     apiLines(config, identityAtBalancer(facts, name, change))
@@ -258,7 +261,7 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
       .map(serverOf),
   );
 
-/** haproxy has not loaded our last edit, or runs a server that its files lack; templates hide the latter. */
+/** Checks for an edit that haproxy has not loaded, or (unless templates are used) a live server that the files lack. */
 function hasStaleServers(facts: BalancerFacts): boolean {
   if (facts.unloaded) return true;
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
@@ -268,7 +271,7 @@ function hasStaleServers(facts: BalancerFacts): boolean {
   return (facts.stats ?? []).some((row) => backends.has(row.backend) && !inFile.has(`${row.backend}/${row.server}`));
 }
 
-/** The configuration with the master's lost lines; the very same object where there are none, or no place for them. */
+/** Restores the master's lost server lines. Returns the same object if none are lost, or if they cannot be placed. */
 export function withLostLines(
   config: HaproxyConfig,
   facts: BalancerFacts,

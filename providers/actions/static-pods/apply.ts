@@ -1,4 +1,4 @@
-/** Static pods go off and on: the manifest is moved away, and back. */
+/** Stops and starts static pods by moving their manifests out of the pods directory and back. */
 import { clusterFacts } from "../../cluster/api/facts.ts";
 import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
@@ -12,13 +12,13 @@ import { sh } from "../../formats/text/quote.ts";
 import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
 import { leavingLeader } from "./plan.ts";
 
-/** A manifest that is already in `disabled/` under its name is kept under a numbered one. */
+/** If `disabled/` already has a manifest of the same name, that file is kept as a numbered backup. */
 const moveManifestScript = (manifest: string): string => {
   const [from, to] = [`${masterPaths.pods}/${manifest}`, `${masterPaths.disabled}/${manifest}`];
   return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${from} ]; then mv -T --backup=numbered ${from} ${to}; fi && [ ! -e ${from} ]`;
 };
 
-/** Moves the manifest and waits for the process: the kubelet notices within 20 s, and gives it 30 to end. */
+/** Moves the manifest and waits for the port to close. The kubelet notices within 20 s, and allows 30 s to stop. */
 export async function disableManifest(
   context: StepContext,
   name: string,
@@ -57,7 +57,7 @@ export async function waitForPort(
   await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, ask, shortPause);
 }
 
-/** Controllers and API off on the leaving host; with `lease`, until other masters hold the controllers' leases. */
+/** Stops a static pod. If `step.lease` is set, also waits until other masters hold the controllers' leases. */
 export async function stopStaticPod(context: StepContext, step: Step<"disable-manifest">): Promise<void> {
   const isApi = step.manifest === apiPod.manifest;
   if (isApi) await withdrawEndpoint(context, step.host);
@@ -73,7 +73,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
       const leader = leavingLeader(leases, context.change);
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
-    // a lease that is not given up runs out after 15 s
+    // A lease that is not released expires after 15 s, so poll slowly at first.
     (pauses) => (pauses < 4 ? 3 : 0.5),
   );
   context.say(`the controllers' lease is with ${holders.join(" and ")}`);

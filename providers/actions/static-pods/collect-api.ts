@@ -1,19 +1,16 @@
-/** Checks whether a master's API listens and is ready. */
+/** Checks whether a master's API server is listening and ready. */
 import { apiPortShell } from "../../cluster/host/probe.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { queryOutput } from "../../engine/lifecycle/step-context.ts";
 import { quote } from "../../formats/text/quote.ts";
 
-/**
- * The longest wait for a restarted API, in seconds. After `master-restart` or a crash, the kubelet's back-off lasts up
- * to 5 min; the start itself takes up to a minute.
- */
+/** The longest wait for a restarted API server. The kubelet's back-off lasts up to 5 min, and startup up to 1 min. */
 export const restartSeconds = 390;
 
-/** `api` stands for the port in that master's master-config.yaml. */
+/** The value "api" means the port that is configured in the master's master-config.yaml. */
 type ApiPort = number | "api";
 
-/** `/healthz/ready` of 3.11, `/readyz` of later ones; the body must say ok. */
+/** Tries `/healthz/ready` (3.11), then `/readyz` (later releases). A ready API server responds with the body `ok`. */
 const readinessScript = (port: ApiPort): string =>
   `${port === "api" ? `${apiPortShell}port=$(api_port)` : `port=${port}`}
 for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;

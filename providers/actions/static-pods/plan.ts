@@ -1,4 +1,4 @@
-/** Plans to switch off static pods: the APIs of leaving masters, and any for other plans. */
+/** Plans to stop the API servers of leaving masters, and provides the steps with which other plans stop static pods. */
 import { withdrawCommands } from "../../cluster/api/endpoint-scripts.ts";
 import { type Leases, describeRemainingLeader } from "../../cluster/api/leases.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
@@ -14,13 +14,13 @@ declare module "../../engine/model/step.ts" {
     "disable-manifest": {
       readonly manifest: string;
       readonly port: number;
-      /** Until masters that stay hold the controllers' leases. */
+      /** Whether the step also waits until remaining masters hold the controllers' leases. */
       readonly lease: boolean;
     };
   }
 }
 
-/** Masters that stay must hold the controllers' leases. */
+/** Returns a message if a leaving master still holds a controllers' lease that this step should have moved. */
 export function leaseNotHandedOver(
   step: Step<"disable-manifest">,
   { cluster }: World,
@@ -30,11 +30,10 @@ export function leaseNotHandedOver(
   return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
 }
 
-/** The leaving master that still leads the controllers, if any. */
+/** Describes the leaving master that may still lead the controllers. Undefined if other hosts hold all leases. */
 export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
   leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
-/** The leaving masters that can be asked. */
 export const answeringLeavers = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
   leavingMasters(change).flatMap((host) => {
     const facts = leavingMasterFacts(world, change, host);

@@ -1,7 +1,4 @@
-/**
- * Connects the resources to the engine and to each other. A new resource is a folder with a `resource.ts`, and a line in
- * `resourceChain`.
- */
+/** Lists the resources in order and connects them to the engine. A new resource needs a line in `resourceChain`. */
 import { collectEgress, collectSdn, collectPdbs, collectCapacity } from "../actions/collect-cluster.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
@@ -93,7 +90,7 @@ const collectors: FactCollectors = {
   forReturn: collectReturnFacts,
   profiles: collectReturnProfiles,
   holderArchives: collectCaHolderArchives,
-  // The cache collects the nodes' facts itself. These two only say which nodes it visits, and how fresh the facts are.
+  // The cache collects node facts itself. These two entries only select which nodes it queries, and how often.
   nodes: () => Promise.resolve({}),
   allNodes: () => Promise.resolve({}),
 };
@@ -123,7 +120,7 @@ const sharedPlanners: SharedPlanners = {
   },
 };
 
-/** What every change under these settings starts from. */
+/** Returns the part of a Change that depends only on the settings. */
 export const changeBasis = (settings: Settings): ChangeBasis => ({
   settings,
   planners: sharedPlanners,

@@ -1,4 +1,4 @@
-/** The inventory is edited, committed, and cleared of a retired host's variables, on this machine or on another. */
+/** Edits and commits the inventory, and moves a host's variables aside or back, on this machine or a remote one. */
 import { homedir } from "node:os";
 import { posix } from "node:path";
 import { placeOfHostVars } from "../../cluster/inventory/facts.ts";
@@ -12,9 +12,8 @@ import type { ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
 
 /**
- * Replaces a file of the inventory, if it is still what was read. The old one is kept under a name that Ansible does
- * not read, should the folder be an inventory; older copies beyond the number that is kept go, once the new file is
- * proved.
+ * Replaces an inventory file unless it changed after it was read. The old file is kept under a name that Ansible
+ * ignores in an inventory folder. Surplus older copies are deleted once the new file is verified.
  */
 export async function replaceInventoryFile(context: StepContext, step: Step<"edit-inventory">): Promise<void> {
   const { edit, real, surplus } = step;
@@ -30,7 +29,7 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   });
 }
 
-/** The ending must stay the last: openshift-ansible reads `hosts.cfg.~1~` in a folder. */
+/** The name must end in `.cfg` to be ignored: in an inventory folder, openshift-ansible would read `hosts.cfg.~1~`. */
 async function findFreeName(machine: ScriptRunner, path: string): Promise<string> {
   const script = sh`n=1; to=${path}.cfg
 while [ -e "$to" ] || [ -L "$to" ]; do n=$((n + 1)); to=${path}.$n.cfg; done
@@ -41,7 +40,7 @@ printf %s "$to"`;
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
   local ? thisMachine : remoteHostOf(context, host);
 
-/** Moves the variables of retired hosts into a folder beside them; a missing path was moved already. */
+/** Moves the variables of retired hosts into a subfolder. A path that no longer exists was moved by an earlier run. */
 export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);
@@ -54,7 +53,7 @@ mv -T -- ${path} ${to} && [ ! -e ${path} ] && { [ -e ${to} ] || [ -L ${to} ]; }`
   }
 }
 
-/** Never in place of variables that are there. */
+/** Moves a host's variables back into `host_vars`. It never overwrites existing variables. */
 export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const to = placeOfHostVars(path);
@@ -64,7 +63,7 @@ mv -T -- ${path} ${to} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`
   }
 }
 
-/** @throws RemoteError when git does not commit: a hook says no, nobody is configured as author, … */
+/** @throws RemoteError if git does not commit, for example because a hook rejects it or no author is configured */
 export async function commitInventory(_context: StepContext, step: Step<"commit-inventory">): Promise<void> {
   await thisMachine.run(commitScript(step.commit, homedir()), { what: "committing the inventory", deadline: 120 });
 }

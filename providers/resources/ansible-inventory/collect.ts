@@ -1,4 +1,4 @@
-/** Collects what git and `ansible-inventory` say about the inventory and its planned edit. */
+/** Collects the inventory's git status, and checks the planned edit with `ansible-inventory`. */
 import { leavingIdentities, namesOfLeaving } from "../../actions/inventory/leaving.ts";
 import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
 import { compareInAnsible } from "../../cluster/inventory/collect.ts";
@@ -20,10 +20,10 @@ import { planReturnAfter } from "./plan-return.ts";
 import { planRemoval } from "./plan.ts";
 import { withTexts } from "./returning.ts";
 
-/** Ansible takes seconds to start, and says the same of the same bytes: a run's answers, by the hash of the question. */
+/** Caches Ansible's output for each run, by the hash of its input, because Ansible takes seconds to start. */
 const answersOfRun = new WeakMap<FactSource, Map<string, string>>();
 
-/** The part `ansible` of the world, when the inventory is to be edited. Never throws. */
+/** Collects `World.ansible` if the inventory is going to be edited. Never throws. */
 export async function collectAnsibleCheck(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { host, address } = change.settings.inventory;
   const machine = host === undefined ? thisMachine : session.host(host, address ?? host);
@@ -55,7 +55,7 @@ export async function askAnsibleOn(
     if (out !== undefined && "difference" in out) return { ansible: out };
     const { edits } = planReturnAfter(removals, { inventory, world, change }, ownChanges);
     if (edits[0] === undefined) return out === undefined ? {} : { ansible: out };
-    // the return is compared with what the removal leaves, so that a difference belongs to one of the two
+    // The return is compared with the inventory after the removal, so it is clear which edit caused a difference.
     const { back } = edits[0];
     const between = { ...inventory, texts: withTexts(inventory.texts, removals) };
     const then = withTexts(between.texts, edits).read();
@@ -80,7 +80,7 @@ function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts
   return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keeps, back: false };
 }
 
-/** Adds git's facts to a local inventory, and the kept copies if uncommitted changes may be ours. */
+/** Adds the git status to a local inventory. Also reads its kept copies if there are uncommitted changes. */
 export async function collectGitStatus(
   { inventory }: World,
   change: Change,

@@ -1,4 +1,4 @@
-/** Finds the edits that an earlier run made and did not commit, by making them again on the committed files. */
+/** Finds the edits that an earlier run made and did not commit, by replaying them on the committed files. */
 import { authorityHolders, holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
 import { firstsWithout, leavingIdentities } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
@@ -28,16 +28,15 @@ import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type InventoryFileTexts, restoreMasters, withTexts } from "./returning.ts";
 
-/** The hosts that an edit takes out, and those that it puts back. */
+/** The hosts that an edit removes from the inventory (`out`), and the hosts that it restores (`back`). */
 export interface EditedHosts {
   readonly out: readonly string[];
   readonly back: readonly string[];
 }
 
-/** Uncommitted changes that we made, by path. */
+/** The uncommitted edits that this program made, by file path. */
 export type OwnChanges = ReadonlyMap<string, EditedHosts>;
 
-/** The files as they were committed last. */
 const committedTexts = ({ texts }: InventoryFacts): InventoryFileTexts =>
   texts.other(
     texts.files.map((file) =>
@@ -47,11 +46,10 @@ const committedTexts = ({ texts }: InventoryFacts): InventoryFileTexts =>
 
 const isUncommitted = ({ git }: InventoryFileFacts): boolean => git?.state === "changed" && git.head !== undefined;
 
-/** Whether there is anything that could be ours and uncommitted. */
 export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): boolean =>
   change.settings.inventory.commit && inventoryFiles(inventory).some(isUncommitted);
 
-/** The change with all that ever left among those that leave. */
+/** Returns the Change with all hosts that were retired earlier added to its leaving hosts. */
 export function withEarlierLeaving(change: Change): Change {
   const nodes = asNodes(addressesOf(retiredNodeBindings(change)));
   const leaving = {
@@ -64,7 +62,7 @@ export function withEarlierLeaving(change: Change): Change {
   return withHostNames(withLeaving(change, leaving), names);
 }
 
-/** The host is in a group that it leaves. */
+/** Checks whether the host is still listed in a group that it has to leave. */
 function isListed(all: Inventories, host: LeavingIdentity): boolean {
   if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
   const kept = groupsKeptWith(all.resolved, host.keeps ?? []);
@@ -73,13 +71,13 @@ function isListed(all: Inventories, host: LeavingIdentity): boolean {
   );
 }
 
-/** The finished items; and all of them, since a run may have been killed between two files. */
+/** Returns two candidate lists, the finished items and all items, since a run may be killed between two files. */
 function finishedOrAll<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
   const finished = all.filter(isFinished);
   return finished.length === all.length ? [all] : [finished, all];
 }
 
-/** A state of the inventory that our edits of the committed files lead to. */
+/** The inventory that results from replaying this program's edits on the committed files. */
 interface Replay {
   readonly texts: InventoryFileTexts;
   readonly changes: OwnChanges;
@@ -118,7 +116,7 @@ function replayReturns({ texts, changes }: Replay, inventory: InventoryFacts, wo
     });
 }
 
-/** The files that differ from the commit, byte for byte, only by hosts that we took out or put back. */
+/** Finds the files whose only difference from the last commit is that this program removed or restored hosts. */
 export function findOwnChanges(inventory: InventoryFacts, world: World, change: Change): OwnChanges {
   if (!hasUncommittedFiles(inventory, change)) return new Map();
   const replays = (undefinedIfRefused(() => replayRemovals(inventory, world, change)) ?? []).flatMap((replay) => [

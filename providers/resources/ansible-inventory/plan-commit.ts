@@ -1,4 +1,4 @@
-/** Plans the commits for `inventory.commit`: of this run's edits, and of those that an earlier run left open. */
+/** Plans the git commits for `inventory.commit`. They include edits that an earlier run left uncommitted. */
 import { leavingIdentities, mostInTitle, takingOut } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
@@ -11,13 +11,12 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { type EditedHosts, type OwnChanges, withEarlierLeaving } from "./own-changes.ts";
 import { puttingBack } from "./returning.ts";
 
-/** The new text of a file. */
 export interface PlannedEdit extends NamedText, EditedHosts {
-  /** What it does, in words. */
+  /** A description of the edit, for the step's title and the commit message. */
   readonly doing: string;
 }
 
-/** @returns a refusal for a file that is to be edited and has changes that are not ours */
+/** Returns a refusal if a file that must be edited has uncommitted changes that this program did not make. */
 export function uncommittedRefusal(
   inventory: InventoryFacts,
   edits: readonly PlannedEdit[],
@@ -44,7 +43,6 @@ function describeEarlierEdit({ out, back }: EditedHosts, change: Change): string
   );
 }
 
-/** `a retired; b put back`. */
 function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   const out = [...new Set(edits.flatMap((edit) => edit.out))];
   const back = [...new Set(edits.flatMap((edit) => edit.back))];
@@ -54,7 +52,7 @@ function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   return [...part(out, left), ...part(back, "put back")].join("; ");
 }
 
-/** One commit for each work tree. */
+/** Plans one commit for each git work tree. */
 export function commitSteps(
   inventory: InventoryFacts,
   edits: readonly PlannedEdit[],
@@ -75,7 +73,7 @@ export function commitSteps(
     const committed = files.flatMap(({ path }) => all.filter((edit) => edit.path === path));
     const body = committed.map(({ path, doing }) => `- ${path}: ${doing}`).join("\n");
     const paths = files.map(({ path, real = path }) => real);
-    // git may refuse (a hook, no author): the edit stands, and the next run tries again
+    // If git refuses (because of a hook, or a missing author), the edit is kept and the next run retries the commit.
     return {
       do: "commit-inventory",
       host: "this machine",

@@ -1,4 +1,4 @@
-/** Plans to put working, declared masters back into the inventory, with their lines from the kept copies. */
+/** Plans to add working, declared masters to the inventory again, using their lines from the kept copies. */
 import { holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
 import { type InventoryFacts, hostVarsOf, placeOfHostVars } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -27,7 +27,7 @@ const describeReturn = ({ copies, added }: FileWithMasters, hosts: readonly stri
     ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
   ].join("; ");
 
-/** @param removals the edits that come first; the planned texts include them */
+/** @param removals the edits that are applied first; the planned texts include them */
 export function planReturnAfter(
   removals: readonly PlannedEdit[],
   { inventory, world, change }: { inventory: InventoryFacts; world: World; change: Change },
@@ -58,7 +58,7 @@ export function planReturnAfter(
   return { first: [], edits: [], last: [], notes: [...notes, note] };
 }
 
-/** The newest variables that `inventory.moveHostVars` moved aside, unless the host has some again. */
+/** Plans to restore the newest variables that `inventory.moveHostVars` moved aside, unless the host has new ones. */
 function hostVarsBack(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
   const { varsAside = [] } = inventory;
   const unlisted = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
@@ -74,7 +74,7 @@ function hostVarsBack(inventory: InventoryFacts, missing: readonly MissingEntry[
   return [{ do: "restore-host-vars", host: host ?? "this machine", local: host === undefined, paths, title }];
 }
 
-/** The steps for the missing masters alone, as if no host left. */
+/** Plans only the steps that restore missing masters, and ignores any leaving hosts. */
 export function planInventoryReturn(world: World, change: Change): Step[] {
   const { inventory } = world;
   if (!isReachable(inventory)) return [];
@@ -84,7 +84,7 @@ export function planInventoryReturn(world: World, change: Change): Step[] {
   return inventorySteps(inventory, plan, new Map(earlier), change);
 }
 
-/** The facts once the returning masters are in the inventory again. Its order decides which host holds the CAs. */
+/** Returns the World with the returning masters back in the inventory, whose order decides which host holds the CAs. */
 export function withInventoryReturned(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;
@@ -95,7 +95,7 @@ export function withInventoryReturned(world: World, change: Change): World {
   };
 }
 
-/** Why masters cannot be put back; `read` reports it. */
+/** Returns the reasons why missing masters cannot be restored in the inventory. `read` reports them. */
 export function notesOnReturn(world: World, change: Change): string[] {
   const { inventory } = world;
   if (!isReachable(inventory) || missingIn(inventory, change).length === 0) return [];
@@ -115,9 +115,8 @@ export const planRemovalAndReturn: Planner = (world, change) => {
 };
 
 /**
- * One edit for each file, as far as both lists keep their order: that order is what lets the next run finish after a
- * kill. Where the orders conflict, a file is edited twice.
- * @param returns their texts include the removals
+ * Merges both lists into one edit per file. Each list keeps its order, because that order lets the next run finish
+ * after a kill. If the two orders conflict, a file is edited twice. The texts in `returns` include the removals.
  */
 function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedEdit[]): PlannedEdit[] {
   const waiting = [...removals];

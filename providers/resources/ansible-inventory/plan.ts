@@ -33,27 +33,26 @@ declare module "../../engine/model/step.ts" {
     "edit-inventory": {
       readonly edit: FileReplacement;
       readonly local: boolean;
-      /** Full path of the file itself: the old one is kept beside it. */
+      /** The file's full path, with symbolic links resolved. The old file is kept in the same folder. */
       readonly real: string;
-      /** Copies of earlier runs that go once the new file is proved: full paths. */
+      /** The full paths of copies from earlier runs, which are deleted once the new file is verified. */
       readonly surplus: readonly string[];
     };
     "commit-inventory": { readonly commit: InventoryCommit };
-    /** Files and folders of `host_vars`, full paths: into a folder beside them that is no host's. */
+    /** Moves these files and folders of `host_vars` (full paths) into a subfolder that Ansible does not read. */
     "move-host-vars": { readonly paths: readonly string[]; readonly local: boolean };
-    /** The other way round. */
     "restore-host-vars": { readonly paths: readonly string[]; readonly local: boolean };
   }
 }
 
-/** The edits of the files in the order of writing, and the steps before and after them. */
+/** The file edits in the order in which they are written, and the steps before (`first`) and after them (`last`). */
 export interface InventoryPlan {
   readonly first: readonly Step[];
   readonly edits: readonly PlannedEdit[];
   readonly last: readonly Step[];
 }
 
-/** The steps for the leaving hosts alone, as if no master were missing. */
+/** Plans only the steps that remove leaving hosts, and ignores any masters that are missing from the inventory. */
 export const planInventory: Planner = (world, change) => {
   const { inventory } = world;
   if (!isReachable(inventory)) {
@@ -65,7 +64,7 @@ export const planInventory: Planner = (world, change) => {
   return inventorySteps(inventory, planRemoval(inventory, world, change, ownChanges), new Map(earlier), change);
 };
 
-/** Masters and nodes leave every group, members `[etcd]`; the holders of the authorities are first in theirs. */
+/** Removes masters and nodes from all groups, and members from `[etcd]`. CA holders move to the top of a group. */
 export function planRemoval(
   inventory: InventoryFacts,
   world: World,
@@ -82,7 +81,7 @@ export function planRemoval(
       back: [],
       doing: describeEdit(edit, change),
     }));
-    // a killed run must still know an alias: of its line and its variables, what holds its address goes last
+    // An alias is recognized by its address. If that is set in host_vars, they are moved last, in case of a kill.
     const moved = change.settings.inventory.moveHostVars ? varsOfLeaving(inventory, change) : [];
     const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
     const first = moved.filter((path) => !last.includes(path));
@@ -92,7 +91,6 @@ export function planRemoval(
   });
 }
 
-/** @param ownChanges are committed together with the edits */
 export const inventorySteps = (
   inventory: InventoryFacts,
   { first, edits, last }: InventoryPlan,
@@ -134,7 +132,7 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     if (file === undefined) return [];
     const isOfFile = ({ path }: PlannedEdit): boolean => path === file.path;
     const before = fileWithText(file, edits.slice(0, at).findLast(isOfFile)?.text ?? file.text);
-    // a later edit takes its lines from the kept copies, so only the last one prunes them
+    // A later edit reads its lines from the kept copies, so only the last edit of a file prunes the copies.
     const kept = edits.findLastIndex(isOfFile) > at && { kept: [] };
     const step = inventoryEditStep({ ...file, ...before, ...kept }, edit.text, edit.doing, change);
     if (inventory.strays?.includes(file) !== true) return [step];

@@ -1,6 +1,6 @@
 /**
- * The inventory (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3): a retired host leaves every group, and every other
- * byte stays. The old file is kept beside it. delete forgets.
+ * Removes a retired host from every group of the Ansible inventory (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3). It
+ * never changes other bytes, and keeps a copy of the old file. Deleting the resource changes no host.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -13,7 +13,7 @@ import { planInventory } from "./plan.ts";
 export const ansibleInventory = {
   type: "AnsibleInventory",
   name: "inventory",
-  /** `path`: a file or a folder; empty: the one that Ansible takes by default. */
+  /** `path` is a file or a folder. If it is empty, Ansible's default inventory is used. */
   inputs: ({ inventory: { path = "" } }) => ({ path }),
   outputs: ["inventory"],
   list: "masters",

@@ -1,4 +1,4 @@
-/** The masters that the inventory lacks, and its texts with their lines from the kept copies. */
+/** Computes the inventory's texts with missing masters restored, from their lines in the kept copies. */
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -28,13 +28,11 @@ export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
 const isListedIn = (texts: InventoryTexts, group: string, host: HostIdentity): boolean =>
   hostsInGroupOrder(texts.read(), group, [host]).length > 0;
 
-/** A file with a host put back. */
 interface RestoredFile extends NamedText {
-  /** The path of the copy that the lines are from; absent for a new line. */
+  /** The path of the kept copy that the lines come from. Undefined if the line was newly written. */
   readonly copy?: string;
 }
 
-/** The files as they are once these texts are written. */
 export const withTexts = (texts: InventoryFileTexts, made: readonly NamedText[]): InventoryFileTexts =>
   made.length === 0
     ? texts
@@ -45,7 +43,7 @@ export const withTexts = (texts: InventoryFileTexts, made: readonly NamedText[])
         })),
       );
 
-/** Each file that changes, from the newest copy that has the host in a wanted group. @throws Refusal */
+/** Restores the host in each file, from the newest copy that lists it in a wanted group. @throws Refusal */
 function restoreFromCopies(
   texts: InventoryFileTexts,
   host: HostIdentity,
@@ -61,7 +59,7 @@ function restoreFromCopies(
   });
 }
 
-/** Every group that the host was in; `[etcd]` only if it has a member. @throws Refusal */
+/** Restores the host in all its former groups, but in `[etcd]` only if it runs an etcd member. @throws Refusal */
 function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Change): RestoredFile[] {
   if (!isWithoutMember(host.name, change)) return restoreFromCopies(texts, host);
   const ofEtcd = groupsOfEtcdAlone(texts.read().resolved);
@@ -82,7 +80,7 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   return made;
 }
 
-/** A variable that the host needs as a master, and has only in the first inventory. */
+/** Finds a variable that the host needs as a master, and that it would lose without its line in `[etcd]`. */
 function lostVariable(whole: Inventories, without: Inventories, host: HostIdentity): string | undefined {
   const variablesIn = ({ resolved }: Inventories, name: string) =>
     new Map([...(resolved.hosts.get(name)?.own ?? [])].filter(([key]) => !key.startsWith("etcd_")));
@@ -92,7 +90,7 @@ function lostVariable(whole: Inventories, without: Inventories, host: HostIdenti
     .find((key) => key !== undefined);
 }
 
-/** Its former line in `[etcd]`, which may be in an older copy than its other lines; or else a new one. */
+/** Restores the host's line in `[etcd]`, which may be in an older copy than its other lines, or writes a new line. */
 function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): RestoredFile[] {
   const all = texts.read();
   const ofEtcd = groupsOfEtcdAlone(all.resolved);
@@ -105,7 +103,7 @@ function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): Restore
   return [{ path: file.path, text: appendToIniGroup(file.text, "etcd", name) }];
 }
 
-/** @throws Refusal when its lines are to be moved, have no place any more, or would change another host */
+/** @throws Refusal if the host's lines have to be moved, no longer fit in the file, or would affect another host */
 function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, change: Change): RestoredFile[] {
   const host = identityOf(name, change);
   const remedy = scaleUpRemedy(texts.read(), host);
@@ -114,7 +112,7 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   if (made.length === 0) return [];
   const then = withTexts(texts, made).read();
   const names = namesInInventory(then, host);
-  // some of its lines may be there already: without it, both must mean the same
+  // Some of the host's lines may exist already, so the two inventories are compared with the host removed from both.
   const without = ({ files: parts }: Inventories): Inventories =>
     readInventories(parts.map((part) => ({ path: part.path, text: part.drop(names).text })));
   const difference = inventoryDifference(without(texts.read()).resolved, without(then).resolved, {
@@ -125,7 +123,7 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   return made;
 }
 
-/** The host's names now and in the kept copies: its alias may be in one file, and its address in another. */
+/** Returns the host's names in the current files and kept copies. Its alias and address may be in separate files. */
 export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
   const { files } = texts;
   const most = Math.max(...files.map(({ former = [] }) => former.length));
@@ -138,24 +136,22 @@ export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdent
   return new Set([host.name, ...host.addresses, ...names.flatMap((some) => [...some])]);
 }
 
-/** A file of a restored inventory. */
 export interface FileWithMasters extends NamedText {
-  /** The paths of the copies that its lines are from. */
+  /** The paths of the kept copies that the restored lines come from. */
   readonly copies: readonly string[];
-  /** Masters that get a new line in `[etcd]`, since no copy has one. */
+  /** The masters that get a new line in `[etcd]`, because no kept copy has a line for them. */
   readonly added: readonly string[];
 }
 
-/** An inventory with masters put back, one after the other. */
 export interface RestoredInventory {
   readonly entries: readonly MissingEntry[];
-  /** The files that change, in the order of writing. */
+  /** The changed files, in the order in which they are written. */
   readonly files: readonly FileWithMasters[];
-  /** Why a master cannot be put back. */
+  /** The reasons why some masters cannot be restored. */
   readonly notes: readonly string[];
 }
 
-/** @param order the holders of the CAs, which are to be first in their groups */
+/** @param order the CA holders, which must be first in their groups */
 export function restoreMasters(
   texts: InventoryFileTexts,
   missing: readonly MissingEntry[],
@@ -194,7 +190,7 @@ export function restoreMasters(
   return { entries, files, notes };
 }
 
-/** A staying master that is put back with a member belongs into `[etcd]` too, where the inventory has that group. */
+/** A restored master that runs an etcd member must also be added to `[etcd]`, if the inventory has that group. */
 function isDue(
   { name, group }: MissingEntry,
   missing: readonly MissingEntry[],

@@ -1,4 +1,4 @@
-/** Hands a certificate authority over to a staying host: from its holder, or from an archive on this machine. */
+/** Copies a CA or another signer to a remaining host, from its current holder or from an archive on this machine. */
 import { posix } from "node:path";
 import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -23,18 +23,18 @@ import { RemoteError } from "../../remote/host/errors.ts";
 
 type HandOverStep = Step<"hand-over">;
 
-/** Where the authorities are put, wherever they were found. */
+/** The folders in which the CAs are installed, regardless of their paths on the source. */
 const authorityFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
 
-/** What is sent, and where in it the authority lies. */
+/** The tar stream that is sent to the new holder, and the location of the CA in that stream. */
 interface AuthorityStream extends Omit<DeliveredArchive, "digest" | "run"> {
   readonly stdin: Buffer | (() => Readable);
   readonly bytes: number;
 }
 
 /**
- * Installs the authority only after it matched what was read and signed a certificate that the cluster trusts.
- * @throws RemoteError (the target is unchanged); Error for an altered archive; Refusal for one that cannot be opened
+ * Installs the CA only after it has matched the planned digest and has signed a certificate that the cluster trusts.
+ * @throws RemoteError (the target is unchanged); Error if the archive was altered; Refusal if it cannot be opened
  */
 export async function handOver(
   context: StepContext,
@@ -49,7 +49,7 @@ export async function handOver(
     step.authority === "etcd"
       ? takeEtcdAuthority({ ...delivered, folder: folders.etcd })
       : takeSerial({ ...delivered, folder: folders.openshift });
-  // at least 1 MB/s
+  // The deadline assumes a transfer rate of at least 1 MB/s.
   const { stdout } = await target.run(script, { what, deadline: 300 + Math.ceil(bytes / 1e6), stdin });
   const digest = /^digest ([0-9a-f]{64})$/m.exec(stdout)?.[1];
   if (digest !== step.digest)
@@ -79,7 +79,7 @@ function streamFromSource(context: StepContext, step: HandOverStep): Promise<Aut
   return streamFromHost(context, from.host, folder, members);
 }
 
-/** A signer that is no authority of the cluster: its folder, as it is. */
+/** Copies the folder of a signer other than the cluster's two CAs to the new holder, unchanged. */
 export async function takeSigner(context: StepContext, { host, folder, from }: Step<"take-signer">): Promise<void> {
   const parent = posix.dirname(folder);
   const name = posix.basename(folder);
@@ -94,7 +94,6 @@ export async function takeSigner(context: StepContext, { host, folder, from }: S
   });
 }
 
-/** One file, as an archive. */
 async function streamOfFile(name: string, text: string): Promise<AuthorityStream> {
   const archive = pack();
   archive.entry({ name, mode: 0o644, uid: 0, gid: 0 }, text);
@@ -103,7 +102,7 @@ async function streamOfFile(name: string, text: string): Promise<AuthorityStream
   return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
 }
 
-/** Packed on its host, and held in memory: it is small, and its keys touch no disk of this machine. */
+/** Packs the files on the host. The archive is small and stays in memory, so no key is written to a local disk. */
 async function streamFromHost(
   context: StepContext,
   name: string,
@@ -115,11 +114,10 @@ async function streamFromHost(
     deadline: 120,
     limit: largestTree + 8 * 1024 * 1024,
   });
-  // this archive holds nothing else, so no member needs naming
   return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
 }
 
-/** Streamed whole; the target takes out of it what it wants. */
+/** Streams the whole backup archive. The target host extracts only the files that it needs. */
 async function streamFromArchive(
   context: StepContext,
   target: string,
@@ -133,7 +131,7 @@ async function streamFromArchive(
   context.say(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
   const plain = await openArchive(archive, decryptionOptionsFor(identity));
-  // its reader gets the error; until there is a reader, an error must not end the process
+  // The stream's reader receives any error. Until a reader is attached, an error must not crash the process.
   plain.on("error", () => undefined);
   return { stdin: () => plain, bytes, members, root, gzip: isGzipped(archive) };
 }

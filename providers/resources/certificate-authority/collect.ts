@@ -7,8 +7,8 @@ import { awaitValues, filterKeys } from "../../formats/collections.ts";
 import { newHoldersOf } from "./plan-backup.ts";
 
 /**
- * Adds them to the world's `archives`. A host that this run has backed up after the hand-over is left out: a CA behind
- * a symbolic link is not recognised in a manifest, and that must not block the retirement. Never throws.
+ * Adds the results to `World.archives`, and never throws. It skips a host that this run backed up after the hand-over,
+ * because a CA behind a symbolic link is not recognized in a manifest, and that must not block the retirement.
  */
 export async function collectCaHolderArchives(
   session: FactSource,

@@ -1,7 +1,4 @@
-/**
- * Plans a backup of each host that takes over a CA or a signer. The run's set was taken before the hand-over, so a host
- * that is restored from it would come back without them.
- */
+/** Plans a new backup of each host that takes over a CA or a signer, because the run's first backup lacks them. */
 import { findCaHolders, serialNumberOf } from "../../actions/ca-holders.ts";
 import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
 import { backupsAmong } from "../../backup/sets.ts";
@@ -12,7 +9,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 
-/** The remaining hosts that take over from a leaving one, whether or not the hand-over is done. */
+/** Returns the remaining hosts that take over a CA or signer from a leaving host, even if the hand-over is done. */
 export function newHoldersOf(world: World, change: Change): string[] {
   if (noHostLeaves(change)) return [];
   const [openshift, etcd] = [findCaHolders(world, change, "openshift"), findCaHolders(world, change, "etcd")];
@@ -23,7 +20,6 @@ export function newHoldersOf(world: World, change: Change): string[] {
   return [...new Set([openshift.newHolder, etcd.newHolder, ofSigners])].filter((host) => host !== undefined);
 }
 
-/** @param handOvers the steps that come before these */
 export const planHolderBackups = (world: World, change: Change, handOvers: readonly Step[]): Step<"backup">[] =>
   newHoldersOf(world, change)
     .filter((host) => handOvers.some((step) => step.host === host) || isArchiveOutdated(host, world, change))
@@ -33,11 +29,11 @@ export const planHolderBackups = (world: World, change: Change, handOvers: reado
       return { ...step, afterHandOver: true, title: `with what it has taken over, ${step.title}` };
     });
 
-/** A run stopped between the hand-over and the backup. False if the host's archives were not read. */
+/** Detects that a run stopped between the hand-over and the backup. False if the host's archives were not read. */
 function isArchiveOutdated(host: string, world: World, change: Change): boolean {
   const [facts, archives] = [ifReachable(world.hosts[host]), world.archives?.[host]];
   if (facts === undefined || archives === undefined) return false;
-  // a master is restored from its own archive, never from that of /etc/etcd
+  // A master is restored from its master archive, never from its /etc/etcd archive.
   const isMaster = staysAs(host, change, "master");
   const newest = archives.find((archive) => !isMaster || isMasterArchive(host, archive));
   const lacksCa = facts.authority.some(

@@ -1,4 +1,4 @@
-/** Plans the hand-over of the authorities and signers that leaving hosts hold. */
+/** Plans the hand-over of the CAs and signers that leaving hosts hold. */
 import { type CaHolders, type HandOver, findCaHolders, isReadableArchive } from "../../actions/ca-holders.ts";
 import { refuseHandOver } from "../../actions/ca-refusals.ts";
 import type { ArchivedCa, CaName } from "../../cluster/archive/archived-ca.ts";
@@ -12,7 +12,7 @@ import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** A host, or the archive of one that is gone. */
+/** A running host, or the backup archive of a host that is gone. */
 type AuthoritySource = { readonly host: string } | { readonly archive: ArchivedCa };
 
 declare module "../../engine/model/step.ts" {
@@ -20,7 +20,7 @@ declare module "../../engine/model/step.ts" {
     "hand-over": {
       readonly authority: CaName;
       readonly from: AuthoritySource | { readonly made: string };
-      /** At its source: the path of the serial, the serial, and the digest of what is copied (see AuthorityFacts). */
+      /** The path of the serial file on the source. `digest` is the hash of the copied files (see `AuthorityFacts`). */
       readonly place: string;
       readonly serial: string;
       readonly digest: string;
@@ -31,7 +31,7 @@ declare module "../../engine/model/step.ts" {
 
 const authorityNames: readonly CaName[] = ["openshift", "etcd"];
 
-/** The first of the inventory that stays gets both; OpenShift's serial goes to every master that stays. */
+/** Both CAs go to the first remaining host in the inventory. OpenShift's CA serial goes to every remaining master. */
 export const planAuthority: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);
@@ -42,7 +42,7 @@ export const planAuthority: Planner = (world, change) => {
   ];
 };
 
-/** The first master's other signers go to the first that stays, unless one that stays has them. */
+/** Copies a signer to the first remaining master, unless a remaining master already has that signer. */
 function planSigner(world: World, change: Change, folder: string): Step[] {
   const has = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
   const { order } = findCaHolders(world, change, "openshift");
@@ -67,7 +67,6 @@ function planSigner(world: World, change: Change, folder: string): Step[] {
   ];
 }
 
-/** @throws Refusal with everything that speaks against it */
 function planHandOvers(world: World, change: Change, custody: CaHolders): Step[] {
   const reasons = refuseHandOver(world, change, custody);
   if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);

@@ -1,9 +1,8 @@
 /**
- * Who holds OpenShift's CA serial and etcd's CA. create/update hand over what a leaving host holds: etcd's CA to the
- * first of the inventory that stays, OpenShift's serial to every master that stays; each is proved by a throw-away
- * certificate before it gets its place, and what was there is kept beside it. The new holder is then backed up again.
- * read tells a holder that lost it and authorities that are doubled; delete forgets. It never changes the host that
- * hands over.
+ * Hands over the CAs that a leaving host holds: etcd's CA to the first remaining host in the inventory, and OpenShift's
+ * CA serial to every remaining master. Each is verified with a test certificate before it is installed, and replaced
+ * files are kept. The new holder is then backed up again. `read` reports lost and duplicate CAs. It never changes the
+ * host that hands over. Deleting the resource changes no host.
  */
 import { authorityNotes, keeperOf } from "../../actions/ca-holders.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";

@@ -1,7 +1,7 @@
 /**
- * The controllers of a leaving master go off, and masters that stay must hold their leases. That takes a lease's
- * time, in which the load balancers are done; the drain waits for it, since only led controllers replace an evicted
- * pod. The manifest is moved to disabled/, never deleted. delete forgets.
+ * Stops the controllers on a leaving master, and waits until remaining masters hold their leases. The load balancers
+ * are updated meanwhile. The drain waits for this resource, because evicted pods are only replaced while the
+ * controllers have a leader. The manifest is moved to disabled/, never deleted. Deleting the resource changes no host.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";

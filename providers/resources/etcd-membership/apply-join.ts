@@ -1,4 +1,4 @@
-/** Joins a master's member to etcd, and proves it as far as the others. */
+/** Adds a master to the etcd cluster, and waits until its member has caught up with the others. */
 import { etcdPatience, growingPause } from "../../actions/etcd/apply-recheck.ts";
 import { askMember } from "../../actions/etcd/apply-view.ts";
 import { passingAnswers, requestMemberChange, waitUntilSettled } from "../../actions/etcd/apply.ts";
@@ -15,19 +15,19 @@ import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 
 type JoinStep = Step<"join-member">;
 
-/** Seconds for the kubelet's longest back-off, and for the copy of etcd's data. */
+/** Allows for the kubelet's longest back-off, plus the time to copy etcd's data. */
 const catchUpSeconds = 600;
 
 const addedAnswer = " added to cluster ";
 
 /**
- * The pod is switched on before its member is added, and fails until then. So no kill leaves a member that counts for
- * the quorum and that nobody starts: with two members, no later run could mend that.
- * @throws Refusal naming what was seen, when it may not be added now
+ * Enables the etcd pod first (it fails until the member exists), and then adds the member. A killed run thus never
+ * leaves a member that counts for the quorum but is not started. With two members, no later run could repair that.
+ * @throws Refusal with the reasons, if it is not safe to add the member now
  */
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
   const end = Date.now() + etcdPatience * 1000;
-  // ends with the revision that the new member must reach
+  // The result is the revision that the new member must reach, or the refusals.
   const added = await pollUntilDone<string | Refusal[]>(
     context,
     `${step.host} is a member of etcd`,
@@ -42,7 +42,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       if (refusals.length > 0)
         return Date.now() >= end ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
       const output = await startAndAdd(context, step);
-      // with two members, etcd says nothing more until the new one runs
+      // With two members, etcd answers no further request until the new member is running.
       return output.includes(addedAnswer) ? done : { seen: output };
     },
     growingPause,
@@ -53,7 +53,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
   await waitUntilSettled(context, await waitUntilInStep(context, step.host, added));
 }
 
-/** @returns etcdctl's output; unless that says so, only the member list tells whether the member was added */
+/** Returns etcdctl's output. If it does not confirm the addition, only the member list shows whether it succeeded. */
 async function startAndAdd(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
   const words = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];

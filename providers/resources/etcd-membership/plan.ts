@@ -1,4 +1,4 @@
-/** Plans the removal of members, one after the other, and the edits of etcd.conf on the hosts that stay. */
+/** Plans the removal of etcd members, one at a time, and the edits of etcd.conf on the remaining hosts. */
 import { etcdConfOf, etcdOffSteps, serviceOffCommands, setAsideStep } from "../../actions/etcd/plan.ts";
 import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
 import { removeMemberCommand } from "../../cluster/commands.ts";
@@ -30,17 +30,17 @@ import { Refusal, FactsUnavailable } from "../../formats/text/refusal.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "move-leader": { readonly member: string; readonly to: string };
-    /** The leader's etcd goes off before its member is removed: etcd 3.2 cannot move leadership otherwise. */
+    /** Stops the leader's etcd before its member is removed, because etcd 3.2 has no other way to move leadership. */
     "stop-leader": { readonly member: string };
     "stop-etcd-service": object;
-    /** `of`: the host that leaves. */
+    /** `of` is the leaving host that the member belongs to. */
     "remove-member": { readonly member: string; readonly of: string };
-    /** etcd's data of a host that has left gets another name beside it. */
+    /** Renames the etcd data folder on a host that has left the etcd cluster. */
     "set-aside-data": object;
   }
 }
 
-/** Every host of etcd that stays must be well, and list the member no more. */
+/** Describes any remaining etcd host that is unhealthy or still lists the removed member. */
 export function unprovedRemoval({ member }: Step<"remove-member">, world: World, change: Change): string | undefined {
   const wrong = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const fault = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
@@ -54,8 +54,8 @@ export function unprovedRemoval({ member }: Step<"remove-member">, world: World,
 }
 
 /**
- * For each member: leadership away, removal, its etcd off, and its data aside if so configured. Then the staying hosts'
- * ETCD_INITIAL_CLUSTER. An etcd whose member an earlier run has removed goes off first.
+ * For each member: moves leadership away, removes the member, stops its etcd, and renames its data if configured. Then
+ * edits ETCD_INITIAL_CLUSTER on the remaining hosts. An etcd whose member is already removed is stopped first.
  */
 export const planMembership: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
@@ -99,18 +99,18 @@ function removalStep(
 
 interface LeaderHandover {
   readonly steps: Step[];
-  /** The first step switches its etcd off. */
+  /** True if `steps` already stops etcd on the host. */
   readonly stopped: boolean;
-  /** What the removal's title says of it. */
+  /** Text that is added to the title of the removal step. */
   readonly note: string;
 }
 
-/** A leaving leader hands over first, in the way that its etcd can. `present`: the members before its removal. */
+/** Moves leadership off a leaving member in a way that its etcd version supports. `present` includes that member. */
 function planHandover(world: World, change: Change, name: string, present: readonly ObservedMember[]): LeaderHandover {
   const nothing = { steps: [], stopped: false, note: "" };
   const member = present.find((candidate) => candidate.name === name);
   const facts = leavingMasterFacts(world, change, name);
-  // one that does not run cannot be asked to hand over; its removal waits until another leads
+  // A stopped member cannot hand over leadership. Its removal waits until another member is the leader.
   if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return nothing;
   const to = present.find((candidate) => candidate.healthy && staysAs(candidate.name, change, "etcd"));
   const { etcdctl = "", status } = facts.etcd ?? {};
@@ -127,7 +127,7 @@ function planHandover(world: World, change: Change, name: string, present: reado
   };
 }
 
-/** etcd and etcdctl have it since 3.3. With an unknown version it is tried. */
+/** etcd and etcdctl support `move-leader` since 3.3. An unknown version is assumed to support it. */
 export const hasMoveLeader = (version: string): boolean => {
   const [, major = "", minor = ""] = /^(\d+)\.(\d+)\./.exec(version) ?? [];
   return major === "" || Number(major) > 3 || (Number(major) === 3 && Number(minor) >= 3);
@@ -164,13 +164,13 @@ export const initialClusterEditor = (reader: ConfReader, world: World, change: C
   drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
 });
 
-/** Masters whose members an interrupted run has added already, while another member is still to come. */
+/** Returns the masters that an interrupted run already added to etcd, if several members join in this run. */
 const joinedEarlier = (world: World, change: Change): string[] =>
   incomingMembers(change).length < 2
     ? []
     : rejoiningMasters(change).filter((host) => hasMember(host, world, change) === true);
 
-/** ETCD_INITIAL_CLUSTER of the hosts that have a member and keep it. */
+/** Plans the edits of ETCD_INITIAL_CLUSTER on the hosts that remain etcd members. */
 export const planConfEdits: Planner = (world, change) =>
   [...Object.keys(stayingAs(change, "etcd")), ...joinedEarlier(world, change)].flatMap((host): Step[] => {
     const { file, reader } = etcdConfOf(world, host);
@@ -194,7 +194,7 @@ function dropFromInitialCluster(
   return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
 }
 
-/** Nothing is restarted: etcd reads this list only at its first start. */
+/** No restart is needed, because etcd reads ETCD_INITIAL_CLUSTER only at its first start. */
 export const planEtcdConfReturn: Planner = (world, change) =>
   Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);

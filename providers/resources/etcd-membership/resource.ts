@@ -1,7 +1,7 @@
 /**
- * The members of etcd (vendor's 5.2.1.4). An update moves leadership off a leaving member, removes it by id, proves the
- * rest healthy, switches its etcd off and edits the others' ETCD_INITIAL_CLUSTER; or it joins a master's member again
- * that it took out before. No data is deleted. delete forgets.
+ * Removes a leaving etcd member (vendor's 5.2.1.4): moves leadership away, removes the member by id, verifies that the
+ * others are healthy, stops its etcd, and edits ETCD_INITIAL_CLUSTER on the other hosts. It can also rejoin a master
+ * that it removed from etcd earlier. It never deletes data. Deleting the resource changes no host.
  */
 import { moveLeader, stopLeader } from "../../actions/etcd/apply-leadership.ts";
 import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
@@ -31,7 +31,7 @@ const planMembers: Planner = (world, change) =>
 export const etcdMembership = {
   type: "EtcdMembership",
   name: "etcd",
-  /** `members`: host name → peer URL. */
+  /** `members` maps each host name to its peer URL. */
   inputs: ({ masters }) => ({
     members: mapValues(masters, ({ address }) => `https://${bracketIpv6(address)}:${etcdPod.peerPort}`),
   }),

@@ -1,4 +1,4 @@
-/** The drill as a step of a run. */
+/** Runs the backup drill, which boots etcd and an API server from this run's backups, as a step of the run. */
 import { backUp } from "../../backup/apply-archive.ts";
 import { drillBackups } from "../../backup/drill/apply-drill.ts";
 import { type DrillSummary, drillSummaryOf } from "../../backup/drill/report.ts";
@@ -10,7 +10,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/** Boots the set of this run; encrypted copies open with the run's own key. @throws Refusal when it does not pass */
+/** Encrypted backups are decrypted with the run's own key. @throws Refusal if the drill does not pass */
 export async function applyDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
   const { session, change, say } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));

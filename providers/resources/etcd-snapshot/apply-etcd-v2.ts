@@ -1,4 +1,4 @@
-/** etcd's v2 store, which flannel and clusters upgraded from older releases keep data in. */
+/** Backs up etcd's v2 store, which is used by flannel and by clusters that were upgraded from older releases. */
 import type { BackupOptions } from "../../backup/apply-archive.ts";
 import type { StoredCopy } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
@@ -16,16 +16,13 @@ export interface V2BackupOptions extends BackupOptions {
   pod?: string;
 }
 
-/** How to read its keys without this program. */
+/** Instructions for reading the keys of a v2 backup without this program. */
 const v2RestoreCommands = [
   "tar -xzf <file> -C <folder>; where <folder>/member/snap/db is missing: head -c -32 <etcd-snapshot of the same run> ><folder>/member/snap/db",
   "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # on ports of its own; write its v2 keys into the cluster with etcdctl, then end it",
 ];
 
-/**
- * Packs the v2 store and copies it here. The v3 snapshot must follow it: its database must not be older.
- * @param deadline seconds for the work on the host
- */
+/** Call this before the v3 snapshot, whose database must not be older than the v2 backup. `deadline` is in seconds. */
 export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
   const place = backupPlace("etcd-v2", host.name, options);
   options.say(`${host.name}: backing up etcd's v2 store`);

@@ -1,4 +1,4 @@
-/** Proves a snapshot by restoring it into a scratch etcd, and comparing the number of keys with the cluster's. */
+/** Verifies a snapshot by restoring it into a temporary etcd and comparing its key count with the live cluster's. */
 import type { Readable } from "node:stream";
 import type { Rehearsal } from "../../backup/snapshot-record.ts";
 import {
@@ -19,26 +19,24 @@ import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
 
 export interface RehearsalOptions {
-  /** This machine; the rehearsal host; or nowhere, because the configuration says so. */
+  /** Where the test restore runs. `nowhere` means that it is disabled in the configuration. */
   on: "this machine" | ScriptRunner | "nowhere";
-  /** The snapshot's plain bytes, from the copy off the host. */
+  /** Opens the local copy of the snapshot, decrypted. */
   open: () => Readable;
   bytes: number;
-  /** Hexadecimal, of those bytes. */
+  /** The hash of the decrypted snapshot, in hexadecimal. */
   sha256: string;
-  /** Decimal; the snapshot's. */
+  /** The snapshot's revision, in decimal. */
   revision: string;
-  /** Keys of the live cluster at that revision. */
+  /** The number of keys in the live cluster at that revision. */
   keys: number;
-  /** The version of the cluster's etcd, `3.2.32`. */
   clusterVersion: string;
   say: (text: string) => void;
 }
 
 /**
- * Restores the snapshot and counts its keys. If this machine has no fitting etcd, `why` says what to do.
- * @throws RemoteError when the restore fails or differs, or a configured host has no fitting etcd; Refusal for invalid
- * options
+ * Restores the snapshot and counts its keys. If this machine has no suitable etcd, the result's `why` explains the fix.
+ * @throws RemoteError if the restore fails or differs, or a configured host lacks etcd; Refusal for invalid options
  */
 export async function rehearse(options: RehearsalOptions): Promise<Rehearsal> {
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
@@ -53,7 +51,7 @@ export async function rehearse(options: RehearsalOptions): Promise<Rehearsal> {
   return { rehearsed: true, ...restored, seconds: Math.round(result.took / 100) / 10 };
 }
 
-/** A missing etcd is only an error on a host that the configuration names. */
+/** A missing etcd is an error only on a host that the user configured for the test restore. */
 function withoutEtcd(runner: ScriptRunner, why: string): Rehearsal {
   if (runner === thisMachine)
     return { rehearsed: false, why: `${why}, or set backup.rehearsal.host to a machine that has it` };

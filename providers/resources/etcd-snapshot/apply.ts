@@ -1,6 +1,6 @@
 /**
- * Saves etcd's data from a healthy staying member: the v3 snapshot, and the v2 store where it is used. Each is verified
- * by its content, never by an exit status. On the host only the backup folder changes.
+ * Saves the v3 snapshot, and the v2 store if it is used, from a healthy remaining etcd member. Each is verified by its
+ * content, never by an exit status. Only the backup folder changes on the host.
  */
 import { createHash } from "node:crypto";
 import { PassThrough, type Readable } from "node:stream";
@@ -31,28 +31,26 @@ import { takeV2Backup } from "./apply-etcd-v2.ts";
 import { type RehearsalOptions, rehearse } from "./apply-test-restore.ts";
 
 export interface SnapshotOptions extends BackupOptions {
-  /** Exactly one, `https://ip:2379`, of that host's member. */
+  /** The client URL of the host's own member, such as `https://192.0.2.1:2379`. It must not be a list. */
   endpoint: string;
   via: EtcdctlVia;
-  /** For `oc-exec`. */
+  /** The name of the etcd pod. Only used if `via` is `oc-exec`. */
   pod?: string;
-  /** Decimal; read from the cluster before this call. */
+  /** The cluster's revision in decimal, read before the snapshot is taken. */
   liveRevision: string;
-  /** Take the v2 store too. */
+  /** Whether to back up the v2 store too. */
   v2: boolean;
-  /** Where the copy is restored on trial. */
   rehearsal: RehearsalOptions["on"];
-  /** Revisions the cluster may have moved on by the time the snapshot is taken; default 10 000. */
+  /** The maximum number of revisions by which the snapshot may be behind the live member. The default is 10,000. */
   maximumLag?: number;
 }
 
-/** Seconds for saving, moving and hashing: at most 8 GB of data, at no less than 5 MB/s. */
+/** Seconds to save, move and hash the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
 const savingDeadline = 1800;
 
 /**
- * Takes the snapshot, proves it, and copies it here.
- * @throws RemoteError on failure, which leaves no file under a final name and nothing in /var/lib/etcd; Refusal for
- * invalid options
+ * Takes and verifies the snapshot, and copies it to this machine. A failure leaves no file under a final name, and
+ * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
   const unsafe = (why: string): Refusal => new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${why}`);
@@ -87,7 +85,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
   return record;
 }
 
-/** A stream that is opened when somebody reads it. */
+/** Wraps a stream that opens asynchronously, so that the caller gets a `Readable` immediately. */
 function openWhenRead(open: () => Promise<Readable>): Readable {
   const through = new PassThrough();
   open()
@@ -104,7 +102,7 @@ interface SavedSnapshot {
   liveKeys: number;
 }
 
-/** Saves it, and counts the live keys at its revision; undefined when that revision was compacted meanwhile. */
+/** Saves the snapshot and counts the live keys at its revision. Undefined if etcd compacted that revision meanwhile. */
 async function saveSnapshot(
   host: RemoteHost,
   options: SnapshotOptions,
@@ -130,7 +128,7 @@ async function saveSnapshotAgain(
   throw new RemoteError({ host: host.name, what: "counting etcd's keys", outcome: "failed", seen, remedy });
 }
 
-/** Keys of the live cluster at a revision; undefined when it was compacted. */
+/** Returns undefined if etcd has compacted the revision. */
 async function countLiveKeys(
   host: RemoteHost,
   options: SnapshotOptions,
@@ -148,7 +146,7 @@ async function countLiveKeys(
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: `exit ${code}`, exit: code, output: stderr });
 }
 
-/** Who was a member, for whoever rebuilds the cluster. */
+/** The member list is stored with the snapshot, because it is needed to rebuild the cluster. */
 async function listSnapshotMembers(
   host: RemoteHost,
   options: SnapshotOptions,
@@ -173,7 +171,7 @@ function parseSaved(stdout: string): { bytes: number; sha256: string; revision: 
   return { ...parseSizeAndHash(stdout), revision, keys };
 }
 
-/** What the member says of itself. `snapshot save` would wait for a dead one until its deadline; this does not. */
+/** Fails quickly if the member is down, whereas `snapshot save` would wait until its deadline. */
 async function askEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
   const what = `asking etcd at ${options.endpoint} for its status`;
   const { stdout } = await host.ask(etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options), {
@@ -186,7 +184,7 @@ async function askEndpointStatus(host: RemoteHost, options: SnapshotOptions): Pr
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "it gave none", remedy });
 }
 
-/** The snapshot must hold all that was live before it was asked for, and must not be far behind what is live now. */
+/** The snapshot must include everything written before it was requested, and must not be far behind the live member. */
 function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string, now: EndpointStatus): void {
   const wrong = (seen: string, remedy: string) =>
     new RemoteError({ host: host.name, what: "verifying etcd's snapshot", outcome: "failed", seen, remedy });
@@ -202,7 +200,6 @@ function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string
     );
 }
 
-/** The step of a plan. */
 export async function applySnapshot(context: StepContext, step: Step<"snapshot">): Promise<SnapshotRecord> {
   const { endpoint, via, pod, revision, v2 } = step;
   return takeSnapshot(remoteHostOf(context, step.host), {
@@ -222,7 +219,7 @@ function rehearsalPlace({ session, change }: StepContext): RehearsalOptions["on"
   return session.host(rehearsal.host, rehearsal.address);
 }
 
-/** What is wrong with a snapshot, if anything. It must be whole pages, followed by their sha256. */
+/** Describes what is wrong with a snapshot, if anything. A valid one has whole pages, followed by their SHA-256. */
 export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
   const hash = createHash("sha256");
   let size = 0;
@@ -238,7 +235,7 @@ export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string
   return stated === counted ? undefined : `its last 32 bytes say sha256 ${stated}, its content has ${counted}`;
 }
 
-/** @throws RemoteError when the copy of that file of the host is no whole snapshot */
+/** @throws RemoteError if the local copy is not a complete snapshot */
 async function proveSnapshot(host: RemoteHost, path: string, arrival: ReceivedFile): Promise<void> {
   const flaw = await snapshotFlaw((await arrival.open()) as AsyncIterable<Buffer>);
   if (flaw === undefined) return;

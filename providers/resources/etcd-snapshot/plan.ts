@@ -1,4 +1,4 @@
-/** Plans the snapshot of etcd, and the backups of its configuration. */
+/** Plans the etcd snapshot, the backups of etcd's configuration, and the drill that boots the backups. */
 import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { isEmptiedMaster } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
@@ -26,13 +26,13 @@ declare module "../../engine/model/step.ts" {
       readonly revision: string;
       readonly endpoint: string;
       readonly via: EtcdctlVia;
-      /** For `oc-exec`. */
+      /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
       readonly pod?: string;
     };
   }
 }
 
-/** The data of the healthy staying member with the highest revision, and /etc/etcd of each member. */
+/** Takes the snapshot from the healthy remaining member with the highest revision. Backs up each member's /etc/etcd. */
 export const planSnapshot: Planner = (world, change) => {
   const candidates = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { etcd } = requireMasterFacts(world, host);
@@ -78,7 +78,6 @@ function describeEtcdctlPlace(via: EtcdctlVia, pod: string): string {
   return via === "master-exec" ? "in the etcd pod, by master-exec" : `in the pod ${pod}, by oc exec`;
 }
 
-/** Whether there is an etcd for the rehearsal is known only when the step runs. */
 function describePlannedRehearsal({ settings }: Change): string {
   const { rehearsal } = settings.backup;
   if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
@@ -90,13 +89,13 @@ declare module "../../engine/model/step.ts" {
   interface Steps {
     drill: {
       readonly master: string;
-      /** The masters' backups, which are a part of the set. A run takes each once, whichever resource asks first. */
+      /** The master backups that the drill needs. Each is taken once per run, by the first resource that needs it. */
       readonly after: readonly Step<"backup">[];
     };
   }
 }
 
-/** A master that stays is booted: one that leaves may do so because it is broken. Without any, nothing can be booted. */
+/** The drill boots a remaining master's backup, because a leaving master may be broken. */
 export function planDrill(world: World, change: Change): Step[] {
   const { drill, programs, archive } = change.settings.backup;
   const [master] = stayingMasters(change);

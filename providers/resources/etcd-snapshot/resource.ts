@@ -1,7 +1,8 @@
 /**
- * The data of etcd, from one healthy surviving member, and /etc/etcd of each (vendor's 5.2.1.2). create/update take a
- * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered and no later one
- * stands for it; delete forgets. With `backup.drill` the set is booted too. Nothing behind it runs when any check fails.
+ * Takes a snapshot from one healthy remaining etcd member, and backs up /etc/etcd of every member (vendor's 5.2.1.2).
+ * The files are kept on the host and, verified, on this machine. With `backup.drill`, they are also booted as a test.
+ * Later resources never run if a check fails. `read` reports a missing or altered backup unless a later one replaces
+ * it. Deleting the resource changes no host.
  */
 import { applyPrune } from "../../backup/apply-prune.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
@@ -40,7 +41,7 @@ export const etcdSnapshot = {
   type: "EtcdSnapshot",
   name: "snapshot",
   beside: "MasterBackup",
-  /** A change of either takes a fresh snapshot. */
+  /** Changing either input takes a new snapshot. */
   inputs: ({ backup: { stamp, drill } }) => ({ stamp, ...(drill && { drill }) }),
   outputs: ["snapshot", "configs"],
   list: "masters",
@@ -88,7 +89,6 @@ export const etcdSnapshot = {
 } satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &
   KeepsFiles<SnapshotOutputs>;
 
-/** The snapshot's record, with that of its drill. */
 function snapshotAmong(records: readonly StepRecord[]): StoredSnapshot | undefined {
   const [snapshot, drill] = ["snapshot", "drill"].map((kind) => records.find(({ step }) => step.do === kind)?.record);
   return snapshot && { ...(snapshot as StoredSnapshot), ...(drill && { drill }) };

@@ -1,4 +1,4 @@
-/** Restarts flanneld without docker. A master must be healthy again before the next host is touched. */
+/** Restarts flanneld without restarting docker. A master must be healthy again before the next host is changed. */
 import { unitCommand } from "../../cluster/commands.ts";
 import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
 import { judgeRestart, restartAloneScript, restartAloneSeconds } from "../../cluster/flannel-restart.ts";
@@ -39,7 +39,7 @@ async function restartPlainly(context: StepContext, name: string): Promise<void>
   });
 }
 
-/** Two masters must never be without etcd at once; a master without a member needs only its API. */
+/** Waits for the API and, on a member, for etcd, because etcd must never be down on two masters at once. */
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
   const hasMember = staysAs(name, context.change, "etcd");
   const host = remoteHostOf(context, name);

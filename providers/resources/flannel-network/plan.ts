@@ -1,4 +1,4 @@
-/** FlannelNetwork: the etcd endpoints of flannel. */
+/** Plans the edits of flannel's etcd endpoints, and the restarts of flanneld, on masters and nodes. */
 import { flannelSteps } from "../../actions/plan-flannel.ts";
 import type { NodeFacts } from "../../cluster/master/facts.ts";
 import { hasOperation, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -26,13 +26,13 @@ import { Refusal } from "../../formats/text/refusal.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "restart-flannel": {
-      /** Units that a plain restart would restart with it, and that must run on; absent: none. */
+      /** The systemd units that must keep running, although a normal restart of flanneld would restart them too. */
       readonly spares?: readonly string[];
     };
   }
 }
 
-/** What is wrong on the host after flanneld's restart; on a master, etcd and the API must work too. */
+/** Describes what is wrong on the host after flanneld's restart. On a master, etcd and the API are checked too. */
 export function flannelNotWell(step: Step<"restart-flannel">, world: World, change: Change): string | undefined {
   const facts = world.hosts[step.host] ?? world.nodes[step.host];
   if (!isReachable(facts)) return "it cannot be asked";
@@ -48,7 +48,7 @@ export const planFlannel: Planner = (world, change) => {
   return planOnEveryHost(world, change, (host, file) => endpointsStep(host, file, world, change));
 };
 
-/** The staying masters one after the other, then all reachable nodes side by side. */
+/** Plans the remaining masters one at a time, and then all reachable nodes in parallel. */
 export function planOnEveryHost(
   world: World,
   change: Change,
@@ -66,7 +66,6 @@ export function planOnEveryHost(
   return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];
 }
 
-/** Nodes whose flannel could not be looked at, with the reason. */
 export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
@@ -86,7 +85,7 @@ export const planFlannelReturn: Planner = (world, change) => {
   return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
 };
 
-/** A node is not retired before an `up` has learnt who it is. @param listed the nodes of that state */
+/** Refuses to retire a node before an `up` has recorded its identity. @param listed the nodes in the stored state */
 export function refuseUnlearntNodes(listed: HostAddresses, settings: Settings): Refusal[] {
   const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
   const words = new Set(declared.map(canonicalAddress));

@@ -1,8 +1,7 @@
 /**
- * Flannel's etcd endpoints on every host (vendor's 5.2.1.4, step 5): edited where they name a leaving host, flanneld
- * restarted where the file changed, without docker, which requires it; masters one by one, then nodes, `flannel.atOnce`
- * of them at a time. A node that fails or cannot be reached is left behind: it is told, kept as output `left`, and done
- * by the next `up`. delete forgets.
+ * Removes a leaving host from flannel's etcd endpoints (vendor's 5.2.1.4, step 5), and restarts flanneld where its file
+ * changed. It never restarts docker. Masters are updated one by one, then nodes, `flannel.atOnce` at a time. A failed
+ * or unreachable node is reported in the output `left`, for the next `up`. Deleting the resource changes no host.
  */
 import type { ResourceDefinition, VisitsNodes } from "../../engine/lifecycle/resource-definition.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -14,7 +13,6 @@ import { flannelNotWell, planFlannel, refuseUnlearntNodes, unreachableNodes } fr
 export const flannelNetwork = {
   type: "FlannelNetwork",
   name: "flannel",
-  /** `nodes`: the other hosts of the cluster. */
   inputs: ({ nodes }) => ({ nodes: addressesOf(nodes) }),
   outputs: ["left"],
   list: "masters",

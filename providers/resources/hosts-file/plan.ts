@@ -1,4 +1,4 @@
-/** Plans to delete the retired hosts' entries from /etc/hosts, and to put a returning master's back. */
+/** Plans to delete the entries of retired hosts from /etc/hosts, and to restore the entries of a returning master. */
 import { findRestorations, classifyHostsEntries } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { hostsCleanedLine } from "../../engine/ledger/ends.ts";
@@ -12,7 +12,7 @@ import { truncatedList } from "../../formats/text/quote.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    /** The lines have the ids of operations, which differ between a preview and its `up`. */
+    /** The lines contain operation ids, which differ between a preview and the following `up`. */
     "record-cleanup": { readonly lines: readonly string[] };
   }
 }
@@ -32,7 +32,7 @@ export const planHostsCleanup: Planner = (world, change) => {
   return [...edits, ...planRecord(world, change)];
 };
 
-/** A cleanup is done once. An entry that somebody adds afterwards, for a new machine of that name, is not ours. */
+/** Records the cleanup so that it runs only once. An entry added later, for a new machine of that name, is kept. */
 function planRecord({ hostsCleanup }: World, change: Change): Step[] {
   const { ready = [], files = {} } = hostsCleanup ?? {};
   const [host] = stayingMasters(change);
@@ -42,7 +42,7 @@ function planRecord({ hostsCleanup }: World, change: Change): Step[] {
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }
 
-/** The control plane needs the name, so only a node may be left behind. */
+/** The control plane must resolve the master's name, so only an edit on a node may fail without stopping the run. */
 export const planHostsRestore: Planner = (world, change) => {
   const title = `put back the entries of ${Object.keys(returningHosts(change)).join(", ")}`;
   const steps = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Step[] => {

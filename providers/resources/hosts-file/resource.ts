@@ -1,7 +1,7 @@
 /**
- * Deletes the entries of retired hosts from /etc/hosts on the declared hosts, once for each retirement. It only exists
- * with `etcHosts: clean`. A host that fails is left behind for the next `up`. Deleting the resource changes no host.
- * MasterReturn puts the entries back, since that has to work without this resource too.
+ * Deletes the entries of retired hosts from /etc/hosts on the declared hosts, once for each retirement. A host that
+ * fails is left for the next `up`. The resource only exists with `etcHosts: clean`, so it never restores entries:
+ * MasterReturn does that. Deleting the resource changes no host.
  */
 import { recordOnMasters, writeLinesOn } from "../../actions/apply-record-end.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -13,7 +13,7 @@ import { planHostsCleanup } from "./plan.ts";
 export const hostsFile = {
   type: "HostsFile",
   name: "hosts-file",
-  /** A cleanup that waits for the restart of the APIs is due when `restart` changes. */
+  /** A cleanup may be waiting for the API restarts, so changing `restart` must trigger an update. */
   inputs: ({ restart }) => ({ restart }),
   list: "masters",
   updateOn: ["restart"],

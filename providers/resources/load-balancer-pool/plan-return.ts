@@ -1,4 +1,4 @@
-/** LoadBalancerPool's part in a return: the master's server lines come back where they were, at every haproxy. */
+/** Plans to restore a returning master's server lines at their former positions, on every haproxy. */
 import { poolsToLeave, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { returningMasters } from "../../engine/model/change-hosts.ts";
@@ -16,11 +16,11 @@ import { type KnownLines, knownLinesOf } from "../../formats/haproxy/remembered-
 import { haproxiesIn } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** @throws Refusal where a haproxy would stay without a master that has not come back yet */
+/** @throws Refusal if a master's server lines cannot be restored, unless its Node has already been restored */
 export const planPoolsReturn: Planner = (world, change) => {
   const names = Object.keys(returningMasters(change));
   const after = afterReturn(change);
-  // the steps before make their APIs ready
+  // Plan as if the returning masters' APIs were ready, because the earlier steps start them.
   const hosts = mapValues(
     filterKeys(world.hosts, (name) => names.includes(name)),
     (facts) => (isReachable(facts) ? { ...facts, readiness: { ...facts.readiness, ready: true } } : facts),
@@ -36,15 +36,16 @@ export const planPoolsReturn: Planner = (world, change) => {
           { about: `${name} ${balancer}` },
         );
     const putBack = (name: string): Step => putBackStep(name, balancer, change);
-    // this run disables a new machine in the file: that is undone first, so that the file is as the edit expects it
+    // This run disables a new machine in the file. That is undone first, so the file has the text that the edit
+    // expects.
     const keptOut = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
-    // a killed run may have left a master disabled
+    // A killed run may have left a master disabled.
     const leftOut = names.filter((name) => !keptOut.includes(name) && isOutOfPool(world, after, balancer, name));
     return [...keptOut.map(putBack), ...(step ? [step] : []), ...leftOut.map(putBack)];
   });
 };
 
-/** Where the masters' server lines stood, by the newest text of each file that has lines of the most masters. */
+/** Finds the masters' former server lines in the newest version of each file that lists the most of these masters. */
 function formerLines(balancer: string, world: World, change: Change): KnownLines {
   const facts = requireBalancerFacts(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));

@@ -1,4 +1,4 @@
-/** The server lines that the state keeps, so that lost ones can be restored. */
+/** Records haproxy's server lines in the stack's state, so that lost lines can be restored. */
 import { withLostLines } from "../../actions/pools/plan.ts";
 import { withStaying } from "../../engine/model/change-edits.ts";
 import {
@@ -17,7 +17,7 @@ import { type KnownLines, knownLinesOf, restoreHostServers } from "../../formats
 import { withRole } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** What cannot be put back, with the reason; one line each. */
+/** Returns one message for each remaining master whose lost server lines cannot be restored. */
 export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return [];
@@ -27,7 +27,7 @@ export function unrestorableLines(world: World, change: Change, balancer: string
       restoreHostServers(facts.config, knownLines, identity);
       return [];
     } catch (error) {
-      // whoever rebuilt the file has put it into other sections
+      // Someone may have rewritten the file and listed the master in other sections.
       const isElsewhere = undefinedIfRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
       return error instanceof Refusal && !isElsewhere ? [error.at(balancer).message] : [];
     }
@@ -35,13 +35,13 @@ export function unrestorableLines(world: World, change: Change, balancer: string
 }
 
 /**
- * The server lines for the state; the old ones if the file is not understood. A leaving host's lines are kept until its
- * retirement ends, since a blocked drain may put them back.
+ * Returns the server lines to store in the state, or the previous lines if the file cannot be parsed. A leaving host's
+ * lines are kept until its retirement has finished, because they may be restored after a blocked drain.
  */
 export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return before;
-  // a leaving master that stays as a load balancer still counts as a master here
+  // A leaving master that remains a load balancer still counts as a master here.
   const others = filterKeys(
     stayingHosts(change),
     (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
@@ -49,7 +49,7 @@ export function rememberedLines(world: World, change: Change, balancer: string, 
   const stays = { ...leavingHosts(change), ...others };
   const names = Object.keys(withRole(stays, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
-  // as long as a line is lost, the place where it stood is not forgotten
+  // While any line is missing from the file, keep the stored lines, so that its position is not forgotten.
   const whole = names.every(
     (name) => withLostLines(facts.config, facts, before, name, withStaying(change, stays)) === facts.config,
   );

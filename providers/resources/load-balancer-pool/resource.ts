@@ -1,7 +1,8 @@
 /**
- * The masters in the pools of one haproxy (vendor's 5.2.1.3, steps 1 and 2). update drains where it can, drops the
- * server lines of those that leave and puts lost ones of the others back, checks with `haproxy -c`, reloads, proves the
- * others UP and the API through it, or puts everything back; delete forgets. It never leaves a pool without a server.
+ * Removes leaving hosts from the pools of one haproxy, and restores lost server lines of the other masters (vendor's
+ * 5.2.1.3, steps 1 and 2). It drains the servers if it can, checks the file with `haproxy -c`, reloads, and verifies
+ * that the other servers are UP and the API answers through haproxy. Otherwise it rolls back. It never leaves a pool
+ * without a server. Deleting the resource changes no host.
  */
 import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
 import { editPools } from "../../actions/pools/apply.ts";
@@ -21,12 +22,12 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { rememberedLines, unrestorableLines } from "./remembered-lines.ts";
 
 interface PoolInputs {
-  /** Host name → `address:port` of its API. */
+  /** The `address:port` of each master's API, by host name. */
   readonly servers: HostAddresses;
   readonly loadBalancer: string;
   readonly config: string | undefined;
   readonly service: string | undefined;
-  /** Where the server lines were last seen; `check` adds it. */
+  /** The last known positions of the server lines. `check` adds this input. */
   readonly lines?: KnownLines;
 }
 

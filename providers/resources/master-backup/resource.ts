@@ -1,7 +1,7 @@
 /**
- * The backups of every master: /etc/origin, /etc/sysconfig, /etc/etcd and what belongs to them (vendor's 5.2.1.1).
- * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
- * altered and no later one stands for it; delete forgets, and removes no backup.
+ * Backs up /etc/origin, /etc/sysconfig, /etc/etcd and related files on every master (vendor's 5.2.1.1), verifies the
+ * archives, and copies them to this machine. `read` reports a missing or altered archive unless a later one replaces
+ * it. Deleting the resource changes no host and never removes a backup.
  */
 import { backUp } from "../../backup/apply-archive.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
@@ -37,7 +37,7 @@ const findLost = (outputs: Partial<BackupOutputs>, probes: LocalProbes) =>
 export const masterBackup = {
   type: "MasterBackup",
   name: "backup",
-  /** `stamp`: another one takes a fresh set. */
+  /** Changing `stamp` takes a new set of backups. */
   inputs: ({ backup: { stamp } }) => ({ stamp }),
   outputs: ["backups"],
   list: "masters",
@@ -54,7 +54,7 @@ export const masterBackup = {
   actions: {
     backup: {
       apply: backUp,
-      // CertificateAuthority plans from the new holder's archives
+      // CertificateAuthority's plan depends on the new CA holder's archives, so they must be read again.
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
       whyUnverified: () => "a backup counts only once both copies are verified",
     },

@@ -1,4 +1,4 @@
-/** Makes the kubelet restart a master's API: by a new pod if the manifest can be edited, otherwise by `master-restart`. */
+/** Makes the kubelet restart a master's API, by annotating its manifest or, if that fails, with `master-restart`. */
 import { posix } from "node:path";
 import { restartApiCommand } from "../../cluster/commands.ts";
 import type { RestartRequest } from "../../cluster/master/crash-log.ts";
@@ -12,7 +12,7 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import { type RemoteFile, encodeLike, readFile, replaceFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
-/** What a restart needs, read while the API still serves. */
+/** The data that a restart needs. It is read in advance, while the API is still serving. */
 export interface PreparedRestart {
   /** The host's clock, in seconds since the epoch. */
   readonly time: number;
@@ -27,10 +27,8 @@ export async function prepareRestart(host: RemoteHost): Promise<PreparedRestart>
   return { time: Number(/^\d{1,12}$/m.exec(clock.stdout)?.[0] ?? 0), manifest };
 }
 
-/** The exit status of `timeout`. */
 const timeoutExitCode = 124;
 
-/** Uses exactly one of the two methods. */
 export async function requestRestart(
   context: StepContext,
   name: string,
@@ -46,7 +44,7 @@ export async function requestRestart(
   const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting api",
     deadline: 120,
-    // master-restart gave up waiting for the container, which may still stop
+    // A timeout only means that master-restart gave up waiting. The container may still stop later.
     ok: [0, timeoutExitCode],
   });
   const hangs = "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
@@ -54,9 +52,9 @@ export async function requestRestart(
 }
 
 /**
- * The kubelet starts every file in its folder, so the new file is prepared elsewhere, and the old one is kept elsewhere.
- * @returns why the manifest is unchanged; undefined once it is replaced
- * @throws RemoteError if it is not known whether it was replaced
+ * The temporary file and the old copy are outside the manifest folder, because the kubelet starts every file in it.
+ * @returns the reason why the manifest is unchanged, or undefined if it was replaced
+ * @throws RemoteError if it is unknown whether the manifest was replaced
  */
 async function annotateManifest(
   { session }: StepContext,
@@ -79,7 +77,7 @@ async function annotateManifest(
     return undefined;
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
-    // if somebody else has changed the manifest, the kubelet is already replacing the pod
+    // If someone else has changed the manifest, the kubelet is already replacing the pod.
     if ((await readFile(host, apiManifestPath))?.sha256 !== manifest.sha256) throw error;
     return messageOf(error).replace(/\n[^]*/, "");
   }

@@ -1,4 +1,4 @@
-/** The APIs of masters that stay are restarted, one master at a time, out of the load balancers meanwhile. */
+/** Restarts the API of a remaining master, which is taken out of every load balancer during the restart. */
 import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
@@ -32,9 +32,8 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 
-/** Restarts the API of one staying master, which is out of every load balancer meanwhile. */
 export async function restartMaster(given: StepContext, step: Step<"restart-master">): Promise<void> {
-  // in a return, this step comes once the returning master serves
+  // During a return, this step runs after the returning master is serving, so it counts as a remaining master.
   const context = { ...given, change: afterReturn(given.change) };
   await awaitOtherMasters(context, step.node);
   const prepared = await prepareRestart(remoteHostOf(context, step.host));
@@ -46,7 +45,7 @@ export async function restartMaster(given: StepContext, step: Step<"restart-mast
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
-/** Never two APIs away: those of all other staying masters must be ready before this one restarts. */
+/** Waits until the APIs of all other remaining masters are ready, so that two APIs are never down at once. */
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const others = stayingMasters(context.change).filter((name) => name !== node.name);
   if (others.length === 0) return;
@@ -61,7 +60,7 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
 /** Seconds for the old process to stop: the kubelet reads its manifests every 20 s, and waits 30 s for a container. */
 const stopSeconds = 120;
 
-/** The restart is verified by a new process that is ready. @param before the id of the process that listens */
+/** The restart is verified when a new process is ready. @param before the id of the API process before the restart */
 async function restartApi(
   context: StepContext,
   { host: name, port }: Step<"restart-master">,
@@ -78,7 +77,7 @@ async function restartApi(
   }
   await withdrawEndpoint(context, name);
   const saidLast = watchSlowStart(context, name, port, request);
-  // who listens is asked until a new process answers: it costs a host that is starting its API more than readiness
+  // Finding the listening process costs the host more than a readiness check, so stop once the new process answers.
   let [pid, isAnswering] = ["", false];
   const readiness = await pollUntilDone(
     context,
@@ -103,12 +102,12 @@ async function restartApi(
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
 
-/** The longest wait for leading controllers, in seconds; a lease runs out after 15. */
+/** The maximum wait for the controllers to elect a leader. A lease expires after 15 s. */
 const takeoverSeconds = 120;
 
 /**
- * Waits until every lease of the controllers was seen renewed: leading controllers end when their own API is away for
- * 10 s, so the last restart may have ended them. @param name the master whose API restarts next
+ * Waits until every controller lease has been renewed. The previous restart may have stopped the leading controllers,
+ * because they exit when their own API is down for 10 s. @param name the master whose API restarts next
  */
 export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
   const [through = ""] = stayingMasters(context.change);
@@ -123,17 +122,16 @@ export async function controllersAreLed(context: StepContext, name: string): Pro
   });
 }
 
-/** Seconds without a listener before the API's log is read; 3.11's API listens after 13 on a quiet machine. */
+/** The API's log is read if nothing listens after this time. On an idle machine, the 3.11 API listens after 13 s. */
 const silentSeconds = 25;
-/** Seconds between two questions. */
+/** The interval between two reads of the API's log. */
 const questionSeconds = 10;
 
-/** So many messages of the API are shown at most. */
 const mostReports = 5;
 
 /**
- * Reports a back-off, and shows the last log lines of an API that crashes, so that somebody can fix it during the wait.
- * @returns a function to call whenever nothing listens; it gives those lines, or nothing while it is too early
+ * Reports a kubelet back-off and the last log lines of a crashing API, so that the user can fix it during the wait.
+ * @returns a function to call whenever nothing listens; it returns those log lines, or "" if it is too early
  */
 function watchSlowStart(context: StepContext, name: string, port: number, request: RestartRequest) {
   const { log } = context.session.pages;

@@ -1,4 +1,4 @@
-/** MasterConfig's part in a return: master-config.yaml and master.env, of the other masters and of the returning one. */
+/** Plans to add a returning master to master-config.yaml and master.env on the other masters, and any API restarts. */
 import { masterPaths } from "../../cluster/paths.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -11,7 +11,7 @@ import { isAddressOf } from "../../formats/addresses.ts";
 import { addNoProxy, withMasterCount } from "../../formats/master-config.ts";
 import { clientUrlsEditor, keepingFileTime, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
 
-/** Nothing is restarted: a running API works without the added endpoint. */
+/** No restart is planned here, because a running API works without the added etcd endpoint. */
 export const planMasterConfigReturn: Planner = (world, change) => {
   const joining = asJoining(change);
   const { add, drop } = clientUrlsEditor(world, joining, () => Object.keys(stayingHosts(change)));
@@ -26,7 +26,8 @@ export const planMasterConfigReturn: Planner = (world, change) => {
     where: "NO_PROXY (the API is not restarted)",
     role: "master",
     drop: noProxyEditor(change).drop,
-    // a list that has the master again stays as it was before the retirement, even if it lacks one of its names
+    // If the list already has the master, it is left as it was before the retirement, even if it lacks one of its
+    // names.
     add: (text, name) =>
       addNoProxy(text, (items) =>
         items.some((item) => isAddressOf(identityOf(name, change), item)) ? [] : noProxyItems(items, name, change),
@@ -42,7 +43,7 @@ export const planMasterConfigReturn: Planner = (world, change) => {
   });
 };
 
-/** The restarts of the APIs that would know too few members. They come last, once the returning master serves. */
+/** Restarts the APIs that would otherwise know too few etcd members. This runs last, once the master is back. */
 export const planRestartsAfterReturn: Planner = (world, change) => {
   if (change.settings.restart !== "now") return [];
   const edits = planMasterConfigReturn(world, change).flatMap((step) =>

@@ -1,4 +1,4 @@
-/** Plans the edits of the staying masters' configuration, and their restarts. */
+/** Plans the edits of master-config.yaml and master.env on the remaining masters, and the restarts of their APIs. */
 import { withAdoptedServers } from "../../actions/pools/adopted-servers.ts";
 import { describeTakeOut, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { withdrawCommands } from "../../cluster/api/endpoint-scripts.ts";
@@ -48,29 +48,27 @@ declare module "../../engine/model/step.ts" {
   interface Steps {
     "restart-master": {
       readonly node: HostIdentity;
-      /** Where its API listens. */
       readonly port: number;
-      /** It is taken out of these while its API restarts. */
+      /** The load balancers that the master is taken out of while its API restarts. */
       readonly balancers: readonly string[];
     };
   }
 }
 
-/** Why what was restarted does not serve. */
 export const apiNotServing = (step: Step<"restart-master">, world: World): string | undefined =>
   faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
 
-/** Our mark in a file shows that a run has left the master out, also if the state of that run is lost. */
+/** This program's marker in haproxy.cfg shows that a run left the master disabled, even if that run's state is lost. */
 const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
   haproxyNames(change)
     .filter((balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, host, true)))
     .map((balancer) => putBackStep(host, balancer, change));
 
 /**
- * The order of restarts. Leading controllers exit when their own API is away for 10 s, so masters without a lease come
- * first: the leases move once at most.
+ * Masters that hold no controller lease restart first, so that the leases move at most once. The leading controllers
+ * exit when their own API is down for 10 s.
  */
 export function mastersInRestartOrder(world: World, change: Change): string[] {
   const rank = (host: string): number => {
@@ -82,21 +80,20 @@ export function mastersInRestartOrder(world: World, change: Change): string[] {
   return stayingMasters(change).toSorted((first, second) => rank(first) - rank(second));
 }
 
-/** A file that is newer than its API would make the next plan restart that API. */
+/** Preserves the file's modification time. A file newer than the API process would make the next plan restart it. */
 export const keepingFileTime = (step: Step): Step =>
   step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
 
-/** Edits master-config.yaml and master.env and restarts the API, one master after the other. */
 export const planMasterConfig: Planner = (world, change) => {
-  // an API that has not read its edited file yet is restarted however long ago somebody left
+  // An API that has not loaded its edited file is still restarted, no matter how long ago the host left.
   if (noHostEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
     return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
-  // those that a killed run left out come first: the others can only go while they are in service
+  // First re-enable masters that a killed run left out of a pool. The others can only restart while these serve.
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
-/** After a return or a rejoin, the ledger no longer shows that anybody left. */
+/** The host's facts are checked because, after a return or a rejoin, the ledger no longer shows that a host left. */
 function needsRestartAnyway(host: string, world: World, change: Change): boolean {
   const facts = ifReachable(world.hosts[host]);
   return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
@@ -110,9 +107,9 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const config = configStep(host, masterConfig, world, change);
   const env = masterEnv && envStep(host, masterEnv, change);
   const edits = [...(config ? [config] : []), ...(env ? [env] : [])];
-  // a running API works without the endpoint of a member that rejoins
+  // A running API works without the endpoint of a member that rejoins, so that edit needs no restart.
   const onlyAddsMember = noHostLeaves(change) && adoptedMasters(change).length === 0;
-  // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
+  // The controllers never connect to etcd, so they need no restart. See origin pkg/cmd/server/start/start_master.go.
   const isOutdated =
     (edits.length > 0 && !onlyAddsMember) ||
     (isApiOlderThanConfig(facts) && !noHostEverLeft(change)) ||
@@ -120,7 +117,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const restarts =
     isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
   const restart = restarts ? restartStep(host, world, change) : undefined;
-  // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
+  // A killed run may have left the master out of a pool. A restart step re-enables it anyway, so needs no extra step.
   const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
   const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
   return {
@@ -134,7 +131,7 @@ const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifes
 
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
   const hasOthers = stayingMasters(change).length > 1;
-  // the only master cannot leave its pools: its API is away while it restarts, as Preflight says
+  // A single master cannot be taken out of its pools. Its API is down during the restart, and Preflight reports that.
   const around = hasOthers ? haproxyNames(change) : [];
   const pools = withAdoptedServers(world, change);
   const held = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
@@ -156,10 +153,7 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
   };
 }
 
-/**
- * etcdClientInfo.urls. Dropping a host also sets masterCount.
- * @param othersThan the hosts whose URLs must not be taken for those of the named one
- */
+/** Edits etcdClientInfo.urls, and masterCount when a host is dropped. `othersThan` lists hosts whose URLs are kept. */
 export const clientUrlsEditor = (world: World, change: Change, othersThan: (name: string) => string[]): ListEditor => ({
   add: (text, name) => {
     const url = clientUrlBeside(clientUrls(text), name, world, change);
@@ -193,7 +187,6 @@ function envStep(host: string, file: FileFacts, change: Change): Step | undefine
 const otherHostsThan = (leaving: string, change: Change): string[] =>
   Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);
 
-/** What the edit did, and nothing besides. */
 function describeConfigEdit(list: EditedList): string {
   const [old, now] = [list.edit.before.text, list.edit.after].map(masterCountOf);
   const parts = [describeListEdit(list, "etcdClientInfo.urls"), old === now ? "" : `masterCount ${now ?? ""}`];

@@ -1,7 +1,7 @@
 /**
- * etcdClientInfo.urls, masterCount and NO_PROXY of the masters that stay (vendor's 5.2.1.4, step 2). update edits and
- * restarts the APIs, one master after the other, those whose controllers lead last, each out of every load balancer
- * meanwhile and ready before the next. delete forgets. It never restarts the only ready API.
+ * Edits etcdClientInfo.urls, masterCount and NO_PROXY on the remaining masters (vendor's 5.2.1.4, step 2), and restarts
+ * their APIs one at a time, the controllers' leader last. Each is out of every load balancer until it is ready again.
+ * It never restarts the only ready API while there are other masters. Deleting the resource changes no host.
  */
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -15,7 +15,7 @@ import { apiNotServing, planMasterConfig } from "./plan.ts";
 export const masterConfig = {
   type: "MasterConfig",
   name: "master-config",
-  /** `restart` is an input only while it is `later`, so that going back to `now` is an update. */
+  /** `restart` is an input only while its value is `later`, so that changing it back to `now` triggers an update. */
   inputs: ({ restart }) => (restart === "later" ? { restart } : {}),
   list: "masters",
   updateOn: ["restart"],
@@ -41,7 +41,7 @@ export const masterConfig = {
   },
 } satisfies ResourceDefinition<{ restart?: "later" }>;
 
-/** While a master that leaves leads the controllers, nobody knows who will after it. */
+/** While a leaving master holds a controller lease, the next leader is unknown, so the exact order cannot be shown. */
 function leaderNote({ cluster }: World, change: Change): string {
   const leases = isReachable(cluster) ? cluster.controllers : {};
   return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";

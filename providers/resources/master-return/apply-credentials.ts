@@ -1,4 +1,4 @@
-/** Puts credentials that were destroyed on a master back, from its archive on this machine. */
+/** Restores a master's destroyed credentials from its archive on this machine. */
 import { posix } from "node:path";
 import { belongsInHome, placeOnHost } from "../../backup/collect-credentials.ts";
 import { putBackFiles, readBackup } from "../../backup/restore/apply.ts";
@@ -13,10 +13,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { formatSkippedKubeconfigs } from "./plan-host.ts";
 
-/**
- * Only on the machine that the archive is of, and never in place of a file that is there.
- * @param root in front of every path, for tests
- */
+/** Never overwrites a file, and only runs on the machine that was archived. `root` is a path prefix for tests. */
 export async function restoreCredentials(
   context: StepContext,
   step: Pick<Step<"restore-credentials">, "host" | "archive" | "paths">,

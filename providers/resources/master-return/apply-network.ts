@@ -10,12 +10,11 @@ import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { queryHost } from "../../remote/host/host.ts";
 import type { SdnHost } from "./network.ts";
 
-/** Seconds for the SDN's pods to start and set up the network. */
 const networkSeconds = 300;
 
 /**
- * Only an `sdn` container that starts writes the file. It is therefore kept if the Node still has its pod, whose
- * container may be running, and if the cluster has no `sdn` pods at all.
+ * The CNI file is only written when an `sdn` container starts. The file is therefore kept if the Node still has its
+ * `sdn` pod, whose container may already be running, or if the cluster has no `sdn` pods at all.
  */
 export async function removeStaleCniFile(context: StepContext, { name, through }: SdnHost): Promise<void> {
   const { pods } = await pollUntilDone(
@@ -33,7 +32,7 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
   await remoteHostOf(context, name).run(sh`rm -f ${sdnCniFile}`, { what: "removing the stale CNI file", deadline: 30 });
 }
 
-/** The pod has no readiness probe, so the CNI file must be there too. */
+/** The `sdn` pod has no readiness probe, so this also waits until the pod has written the CNI file. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
   const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
   await pollUntilDone(
@@ -51,7 +50,7 @@ export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<
 async function findNetworkFault(context: StepContext, { name, through }: SdnHost): Promise<string | undefined> {
   const facts = await probeSdnPods(remoteHostOf(context, through));
   if ("unknown" in facts) return facts.unknown;
-  // without any such pod, something else runs the network
+  // If the cluster has no `sdn` pods, another component provides the network.
   if (facts.pods.length === 0) return undefined;
   const pod = facts.pods.find(({ node }) => node === nodeNameOf(name, context.change));
   if (pod === undefined) return "its Node has no sdn pod";
@@ -61,8 +60,8 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
 }
 
 /**
- * A running API gets requests from the `kubernetes` service and from every load balancer that lists it. But where the
- * cluster's name resolves to each master itself, no `sdn` pod can start before the local API does.
+ * The network should work first, since a running API gets requests from the `kubernetes` service and load balancers.
+ * The exception is a cluster whose name resolves to each master itself: there, the `sdn` pod needs the local API.
  */
 export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost): Promise<void> {
   const query = kubeletQueryCommand;

@@ -1,4 +1,4 @@
-/** Switches a retired master on again: node service, static pods, Node. */
+/** Starts a retired master's node service and static pods again, and restores its Node. */
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { moveManifestBack } from "../../actions/static-pods/apply.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
@@ -15,10 +15,10 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { awaitNetwork, awaitNetworkBeforeApi, removeStaleCniFile } from "./apply-network.ts";
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 
-/** Seconds for a kubelet to register, and for its network to come up. */
+/** The maximum wait for a kubelet to register and for its network to come up. */
 const nodeSeconds = 300;
 
-/** The start ends only once the kubelet is up: no member is added whose pod nobody would start. */
+/** Returns only when the kubelet is running, so that no etcd member is added whose pod would never be started. */
 export async function startNodeService(
   context: StepContext,
   { host, unit, first, sdn }: Step<"start-node-service">,
@@ -29,7 +29,7 @@ export async function startNodeService(
   await remoteHostOf(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }
 
-/** Waits until the port is listened on, and an API until it is ready too. */
+/** Moves the manifest back and waits until the pod listens on its port. For the API, it also waits for readiness. */
 export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
   const { host, manifest, port, sdn } = step;
   if (sdn !== undefined) {
@@ -51,7 +51,7 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   );
 }
 
-/** Taints come first, to keep pods off; the last command notes on the Node that all is put back. */
+/** Restores the taints first, to keep pods off the Node. The last command annotates the Node as fully restored. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
   const run = async (words: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
@@ -91,7 +91,7 @@ const awaitNode = (
     2,
   );
 
-/** The SDN's controller creates a HostSubnet for each new Node. A cluster without any has left the SDN since. */
+/** The SDN controller creates a HostSubnet for each new Node. A cluster with no HostSubnets no longer uses the SDN. */
 const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
   pollUntilDone(
     context,

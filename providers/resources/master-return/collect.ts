@@ -1,4 +1,4 @@
-/** Reads the copies that retirements kept beside the files they edited, and what a master that comes back lacks. */
+/** Collects what a return needs: the file copies that retirements kept, and the files that a returning master lacks. */
 import { hasApiManifest } from "../../cluster/archive/master-files.ts";
 import { askedAtOnce } from "../../cluster/host/kept-copies.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
@@ -16,7 +16,7 @@ import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/** The part `forReturn` of the world, and the facts that empty machines will have. Never throws. */
+/** Collects `World.forReturn`, and the facts that each empty machine will have once it is restored. Never throws. */
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isDue = (name: string): boolean => !isNodeRestored(name, world, change);

@@ -1,4 +1,4 @@
-/** The pod network of a returning master. Its Node's Ready condition only shows that the kubelet has seen a CNI file. */
+/** Decides whether a return must check OpenShift SDN. A Ready Node only shows that the kubelet has seen a CNI file. */
 import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -7,11 +7,11 @@ import { ifReachable } from "../../formats/facts.ts";
 export interface SdnHost {
   /** The returning master's declared name. */
   readonly name: string;
-  /** The remaining master that lists the `sdn` pods. */
+  /** The remaining master on which `oc` is run to list the `sdn` pods. */
   readonly through: string;
 }
 
-/** Undefined on a cluster with another network plugin. */
+/** Returns undefined if the cluster uses a network plugin other than OpenShift SDN. */
 export function sdnHostOf(name: string, world: World, change: Change): SdnHost | undefined {
   const [through = ""] = stayingMasters(change);
   const config = ifReachable(world.hosts[through])?.files.masterConfig?.text ?? "";

@@ -1,4 +1,4 @@
-/** Brings the lists of members and masters up to date in a returning master's own files. */
+/** Updates the lists of etcd members and masters in a returning master's own configuration files. */
 import { masterPaths } from "../../cluster/paths.ts";
 import { retiredMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -17,7 +17,6 @@ import {
 } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** The returning master's own /etc/sysconfig/flanneld. */
 export function withCurrentEndpoints(text: string, lists: OwnLists): string {
   const theirs = endpointsIn(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
   const { lacking, stale } = urlDifferences(endpointsIn(text), theirs, lists);
@@ -25,7 +24,6 @@ export function withCurrentEndpoints(text: string, lists: OwnLists): string {
   return stale.reduce((now, host) => dropEndpoint(now, host).text, added);
 }
 
-/** The returning master's own master-config.yaml. */
 export function withCurrentClientUrls(text: string, lists: OwnLists): string {
   const theirs = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
   const { lacking, stale } = urlDifferences(clientUrls(text), theirs, lists);
@@ -34,7 +32,6 @@ export function withCurrentClientUrls(text: string, lists: OwnLists): string {
   return stale.reduce((now, host) => dropMaster(now, host, count).text, added);
 }
 
-/** The returning master's own master.env. */
 export function withCurrentNoProxy(text: string, lists: OwnLists): string {
   const { peer, world, change } = lists;
   const theirs = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
@@ -53,18 +50,18 @@ export function withCurrentNoProxy(text: string, lists: OwnLists): string {
     .reduce((now, host) => (isInUse(host) ? now : dropNoProxy(now, host).text), added);
 }
 
-/** An item that means the same to a shell with any quotes or none. */
+/** Matches a NO_PROXY item that a shell reads the same way whether or not it is quoted. */
 const plainItem = /^[\w.*:/[\]-]+$/;
 
-/** The items that all remaining masters have, except those that the peer already had when this master was retired. */
+/** Returns the NO_PROXY items that all remaining masters have, except those the peer had when this master retired. */
 function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
-  // copies are read only on remaining hosts, so this leaves out the other returning masters
+  // Kept copies are read only on remaining hosts, so this filter excludes the other returning masters.
   const remaining = stayingMasters(change).filter((master) => master === peer || world.forReturn?.kept[master]);
   const [first = [], ...others] = remaining.map((master) =>
     noProxyList(requireMasterFacts(world, master).files.masterEnv?.text ?? "", key),
   );
   const identity = identityOf(name, change);
-  // files from an archive may be older than any copy
+  // Files restored from an archive may be older than every kept copy, so the copies are ignored in that case.
   const copies = world.forReturn?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
   const atRetirement = copies
     .map((copy) => undefinedIfRefused(() => noProxyList(copy, key)) ?? [])

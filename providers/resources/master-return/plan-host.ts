@@ -1,4 +1,4 @@
-/** Plans what is done on a master that comes back: its files, its member, its static pods, its Node. */
+/** Plans the steps that restore a returning master's own files, etcd member, static pods and Node. */
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { etcdOffSteps } from "../../actions/etcd/plan.ts";
 import { flannelSteps } from "../../actions/plan-flannel.ts";
@@ -37,20 +37,20 @@ import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from 
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
-    /** With `sdn`, a stale CNI file is removed first. */
+    /** If `sdn` is set, the step first removes a stale CNI file. */
     "start-node-service": { readonly unit: string; readonly first?: FirstStart; readonly sdn?: SdnHost };
-    /** With `sdn`, the step first waits for the pod network. */
+    /** If `sdn` is set, the step first waits for the pod network. */
     "enable-manifest": { readonly manifest: string; readonly port: number; readonly sdn?: SdnHost };
-    /** Commands of `oc`: those once the Node is registered, and the one once it is Ready. */
+    /** `first` has the `oc` commands to run once the Node is registered. `last` is run once the Node is Ready. */
     "restore-node": {
       readonly node: string;
       readonly first: readonly (readonly string[])[];
       readonly last: readonly string[];
-      /** What its HostSubnet gets before the last command, as far as it is still free then. */
+      /** The egress IPs to restore on the HostSubnet before the last command, unless they are now used elsewhere. */
       readonly egress?: HostEgress;
-      /** The last command waits for the pod network. */
+      /** If set, the step waits for the pod network before the last command. */
       readonly sdn?: SdnHost;
-      /** Its ports and DNS are checked before the last command. */
+      /** If set, the step checks the host's ports and DNS before the last command. */
       readonly isNewMachine?: true;
     };
   }
@@ -74,7 +74,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asJoining(change), [name]))
     : [];
   const lost = lostMemberSteps(name, world, change);
-  // no data is set aside while etcd lists its member
+  // The old etcd data must not be renamed while etcd still lists its member.
   const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
   const api = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
   const isLed = facts.listeners.some((listener) => listener.port === controllersPod.port);
@@ -98,16 +98,13 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   ];
 }
 
-/** A master that was retired while it was dead still starts etcd. With `etcd: false`, no join stops that. */
+/** A master that was retired while it was down starts etcd at boot. With `etcd: false`, these steps stop that etcd. */
 function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
   const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
   return isStale && runsEtcd(facts) ? etcdOffSteps(facts, name) : [];
 }
 
-/**
- * Restores the master's credentials, and writes the current members into its own lists.
- * @param isFirstStartDue the first start of a new machine follows, which makes flanneld read its file
- */
+/** Restores the master's credentials and updates its lists. A new machine's first start reloads flanneld anyway. */
 function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
   const facts = requireMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
@@ -126,7 +123,7 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
     ),
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
-  // a master that was retired while it was dead has started with its old lists
+  // A master that was retired while it was down has booted with its old lists, so its pods must be stopped first.
   const off = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, apiPod.manifest, facts.apiPort, false),
@@ -167,7 +164,7 @@ function serviceSteps(
 ): Step[] {
   if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
   const { unit, active } = nodeService;
-  // a running kubelet has already read the CNI file, and its sdn pod would not write the file again
+  // A running kubelet has already read the CNI file, and its `sdn` pod would not write the file again.
   const sdn = active ? undefined : sdnHost;
   const commands = [
     ...(first ? formatFirstStart(first) : []),
@@ -198,8 +195,8 @@ const afterNetwork = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): 
   sdn === undefined ? step : { ...step, sdn, title: `wait for its pod network; ${step.title}` };
 
 /**
- * A Node that was never deleted still has its HostSubnet, which is left as it is. Without the facts, the plan has all
- * that was remembered: Preflight reports that, and the step queries the HostSubnets again before it changes one.
+ * A Node that was never deleted still has its HostSubnet, which is left unchanged. If the egress facts are unknown,
+ * Preflight reports that, and all recorded IPs are planned. The step queries the HostSubnets again before it patches.
  */
 function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: World): Partial<HostEgress> | undefined {
   const facts = ifKnown(world.egress);

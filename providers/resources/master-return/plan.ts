@@ -1,4 +1,4 @@
-/** The order of a return: the master works before anybody is sent to it. */
+/** Orders and summarizes the steps of a return. The master must work before any client is directed to it. */
 import { apiPod } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -25,7 +25,7 @@ export const planReturn: Planner = (world, change) => {
   ];
 };
 
-/** @param steps those of one line */
+/** @param steps the steps that share one line of the printed plan */
 export function returnInBrief(steps: readonly Step[], _world: World, change: Change): PartSummary {
   const what = steps[0]?.line ?? "";
   const hosts = formatStepHosts(steps, change);

@@ -1,8 +1,8 @@
 /**
- * Brings a master back, on its old machine or on an empty one, or turns a half-finished retirement round. The chain has
- * the order of leaving, so the resources before plan nothing for such a master, and this one does all but the
- * inventory. It deletes no file but the SDN's stale CNI file, and restarts an API only if that would know too few
- * etcd members; delete forgets.
+ * Restores a retired master on its old machine or on an empty one, or reverses an unfinished retirement. The chain is
+ * ordered for retiring, so this resource runs all steps of a return except the inventory edit. It never deletes a file
+ * except the SDN's stale CNI file, and restarts an API only if that API would know too few etcd members. Deleting the
+ * resource changes no host.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
@@ -31,9 +31,9 @@ export const masterReturn = {
     "restore-node": { apply: restoreNode },
   },
   renewsOutputs: "always",
-  // the earlier resources wrote their outputs before the master was back
+  // The earlier resources wrote their outputs before the master was restored, so the current values are stored here.
   liveOutputs: (world, change, _inputs, { afterwards: last = {} }) => {
-    // They are kept up to date here until an operation updates the earlier resources.
+    // These values are refreshed here until another operation updates the earlier resources.
     const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(last).length > 0);
     return { afterwards: isCurrent ? { ...last, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },

@@ -1,4 +1,4 @@
-/** Nodes are made unschedulable, and schedulable again. */
+/** Cordons and uncordons a Node, and verifies the result. */
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, queryNodes } from "../../engine/lifecycle/step-context.ts";
@@ -14,7 +14,6 @@ export async function cordonNode(context: StepContext, step: Step<"cordon">): Pr
     throw new Error(`${step.node} is still schedulable after oc adm cordon`);
 }
 
-/** Undoes our own cordon. */
 export async function uncordonNode(context: StepContext, through: string, node: string): Promise<void> {
   await remoteHostOf(context, through).run(ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]), {
     what: `making ${node} schedulable again`,

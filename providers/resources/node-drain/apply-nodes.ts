@@ -1,4 +1,4 @@
-/** Scales routers and the registry, and reports how far the drains of nodes came. */
+/** Scales down routers and the registry, and reports the result if the drain of some nodes was blocked. */
 import { infrastructureOf, workloadKey } from "../../actions/drain/capacity.ts";
 import { namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
@@ -15,10 +15,10 @@ import { makeSchedulable } from "./apply-put-back.ts";
 import { awaitPods } from "./apply-wait.ts";
 import { scaleWords } from "./plan-nodes.ts";
 
-/** Seconds that controllers and the scheduler get to act. */
+/** The maximum wait for the controllers and the scheduler to react. */
 const secondsToSettle = 60;
 
-/** Waits for the scheduler's own verdict first, and never takes away a pod that has a host which stays. */
+/** Waits until the scheduler has tried every pod. Never scales below the number of pods placed on remaining hosts. */
 export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
   const { host, workload, from } = step;
   const name = namespacedName(workload);
@@ -51,13 +51,9 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   );
 }
 
-/** So many reasons are given in full. */
 const mostBlockedShown = 3;
 
-/**
- * After the last wave: puts back what is configured, and says which nodes are drained, which not, and how to go on.
- * @param failed node → why it is not drained
- */
+/** Uncordons the blocked nodes if configured, and returns the error message. `failed` has the reason for each node. */
 export async function endBlockedDrains(
   context: StepContext,
   steps: readonly Step[],

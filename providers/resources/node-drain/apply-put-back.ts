@@ -1,4 +1,4 @@
-/** After a blocked drain, puts the leaving masters back into service: schedulable, in their pools, controllers on. */
+/** After a blocked drain, uncordons the leaving master, restores its server lines, and starts its controllers again. */
 import { editPools } from "../../actions/pools/apply.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { moveManifestBack, waitForPort } from "../../actions/static-pods/apply.ts";
@@ -15,16 +15,13 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
 import type { ReturningHosts } from "./plan.ts";
 
-/** One line of what became of it. */
+/** The result of one rollback action. `says` is the message for the user. */
 interface ReturnOutcome {
   readonly done: boolean;
   readonly says: string;
 }
 
-/**
- * Does what can be done and says, one line each, what became of it. What is not proved is never told as done.
- * @param node the one whose drain is blocked
- */
+/** Rolls back what it can after `node`'s drain was blocked. The messages report only verified successes. */
 export async function returnToService(context: StepContext, node: string, back: ReturningHosts): Promise<string[]> {
   const names = Object.keys(back.hosts);
   const outcomes = [await makeSchedulable(context, node, back.uncordon)];

@@ -9,10 +9,9 @@ import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context
 import type { Step } from "../../engine/model/step.ts";
 import { groupBy } from "../../formats/collections.ts";
 
-/** Seconds between two queries for pods. */
 const secondsBetweenLooks = 2;
 
-/** Asks for the pods of these namespaces that are not ending, until `trouble` finds none. */
+/** Polls the pods in these namespaces, except terminating pods, until `findProblem` returns undefined. */
 export function awaitPods(
   context: StepContext,
   wait: {
@@ -34,7 +33,7 @@ export function awaitPods(
   return pollUntilDone(context, wait.what, wait.seconds, ask, secondsBetweenLooks);
 }
 
-/** Without a PDB, nothing else keeps two drains from stopping all pods of an application. */
+/** Without a PDB, only this wait prevents two consecutive drains from stopping all pods of an application. */
 export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
   const { host, node, awaits, timeout } = step;
   const what = `${node} is drained once the pods that moved before are ready`;

@@ -1,4 +1,4 @@
-/** Drains a node, reports what it waits for, and names what blocks it. */
+/** Drains a node, reports which pods the drain is waiting for, and explains what blocks it. */
 import { PassThrough } from "node:stream";
 import { askForBudgets } from "../../actions/collect-cluster.ts";
 import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "../../actions/drain/dry-run.ts";
@@ -22,15 +22,15 @@ import { awaitEvictedPods } from "./apply-wait.ts";
 
 type DrainStep = Step<"drain" | "drain-node">;
 
-/** Seconds between two reports of the pods that are left. */
+/** The interval between two progress reports about the remaining pods. */
 const reportSeconds = 15;
-/** Seconds that pods which were told to end may take longer than oc waited for them. */
+/** The extra time that terminating pods get after `oc` has stopped waiting for them. */
 const endingSeconds = 60;
 
-/** So many pods fit into one command. */
+/** The number of pods that fit into one delete command. */
 const podsPerDeletion = 200;
 
-/** Deletes finished pods. A failure here is left to the drain, which knows what to put back and may pass anyway. */
+/** A failed deletion is only reported. The drain may succeed anyway, and it does the rollback if it does not. */
 export async function deleteFinishedPods(
   context: StepContext,
   { host, node, pods }: Step<"delete-finished">,
@@ -58,9 +58,8 @@ export async function deleteFinishedPods(
 }
 
 /**
- * Evicts, within the time that is configured, and proves that nothing is left to evict. Budgets are honoured by the
- * eviction API.
- * @throws Error that names what blocks and where the host stands now
+ * Evicts the pods within the timeout (the eviction API enforces PDBs), and verifies that none is left to evict.
+ * @throws Error that lists what blocks the drain and describes the host's current state
  */
 export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {
   const started = Date.now();
@@ -74,14 +73,14 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
       throw lost === undefined ? error : new Error(`${lost.message}; ${messageOf(error)}`, { cause: lost });
     });
   } catch (error) {
-    // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
+    // If Pulumi has exited or the lock is lost, change nothing more. The next run continues from the hosts' state.
     await requireChangeAllowed(context);
     const elapsed = Math.round((Date.now() - started) / 1000);
     throw new Error(await blockedDrainInWords(context, step, error, elapsed), { cause: error });
   }
 }
 
-/** @returns the error if the answer was lost; the pods that are left then show how far the drain came */
+/** Returns the error if the command's result was lost. The remaining pods then show how far the drain got. */
 async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);
@@ -96,7 +95,6 @@ async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise
   }
 }
 
-/** `oc adm drain` has failed. */
 class DrainFailure extends Error {
   constructor(code: number, output: string) {
     const lines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
@@ -104,7 +102,7 @@ class DrainFailure extends Error {
   }
 }
 
-/** Runs the drain; meanwhile tells what is still there, and ends it when pulumi is gone. */
+/** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
   const { node, flags, timeout } = step;
   const alive = new PassThrough();
@@ -132,7 +130,7 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
         context.say(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${left}`);
     }
   } finally {
-    // closing its standard input ends a drain that still runs
+    // Closing the command's standard input stops a drain that is still running.
     alive.end();
     await ended;
   }
@@ -169,7 +167,7 @@ async function blockedDrainInWords(
   return [`${head}.`, ...now, messageOf(error)].join("\n");
 }
 
-/** For `drain.blocked: leave`: says where the host stands, how to go on, and how to go back. */
+/** With `drain.blocked: leave`, describes the host's current state, how to continue, and how to roll back manually. */
 async function describeWayBack({ session, change }: StepContext, node: string): Promise<string[]> {
   session.forget();
   const { world } = await session.look(change);

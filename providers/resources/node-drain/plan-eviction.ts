@@ -1,4 +1,4 @@
-/** What the drains of masters and of nodes have in common. */
+/** Plans what the drains of masters and nodes have in common: deleting finished pods and evicting the others. */
 import { type ReadyPods, controllerInWords, pinnedControllers, podsToMove } from "../../actions/drain/applications.ts";
 import { budgetInWords, firstFew, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
@@ -30,7 +30,7 @@ export function planDeletion(node: string, host: string, pods: readonly PodFacts
   ];
 }
 
-/** How one host is drained, and how that is shown. @param pods those that are evicted */
+/** Returns the fields that the `drain` and `drain-node` steps share. @param pods the pods to evict */
 export function evictionOf(
   node: string,
   pods: readonly PodFacts[],

@@ -1,4 +1,4 @@
-/** Plans the drains of nodes that leave, in waves, and fewer routers or registries where no host is left for them. */
+/** Plans the drains of leaving nodes in waves, and scales down routers or registries that no longer have a host. */
 import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
 import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
 import { finishedPodsInTheWay, namespacedName } from "../../actions/drain/dry-run.ts";
@@ -15,17 +15,17 @@ import { evictionOf, planDeletion } from "./plan-eviction.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "drain-node": Omit<Steps["drain"], "back"> & {
-      /** If it is blocked, the node is made schedulable again. */
+      /** Whether to uncordon the node if its drain is blocked. */
       readonly uncordon: boolean;
     };
     scale: Omit<Scaling, "why">;
   }
 }
 
-/** A drain holds one of the eight channels of its master's connection, and what it asks meanwhile two more. */
+/** An SSH connection to a master has eight channels. Each drain uses one, and two more for its progress queries. */
 const drainsOnOneMaster = 2;
 
-/** Each node goes into the first wave that has room and shares nothing with it. */
+/** Puts each node into the first wave that is not full and whose nodes have none of the same `shares` keys. */
 function wavesOf(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
   const waves: NodeToDrain[][] = [];
   for (const node of nodes) {
@@ -38,7 +38,7 @@ function wavesOf(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][]
   return waves;
 }
 
-/** The steps that follow once every leaving host is unschedulable. */
+/** These steps run after every leaving host has been cordoned. */
 export function planNodeDrains(world: World, change: Change): Step[] {
   if (leavingNodeNames(change).length === 0) return [];
   const { room: facts } = world;

@@ -1,4 +1,4 @@
-/** NodeDrain: cordon, drain, and what becomes of the load balancers when the drain is blocked. */
+/** Plans the cordons and drains of leaving hosts, and the rollback for a master whose drain is blocked. */
 import { type ReadyPods, planAwaitedPods, podsToMove } from "../../actions/drain/applications.ts";
 import { finishedPodsInTheWay, isEvictable } from "../../actions/drain/dry-run.ts";
 import type { ClusterNode, PodFacts } from "../../cluster/api/facts.ts";
@@ -22,19 +22,19 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { evictionOf, planDeletion } from "./plan-eviction.ts";
 import { planNodeDrains } from "./plan-nodes.ts";
 
-/** Leaving hosts that come back into service. */
+/** The leaving masters that are put back into service after a blocked drain. */
 export interface ReturningHosts {
   readonly hosts: HostAddresses;
-  /** The node is made schedulable again: this very plan made it unschedulable. */
+  /** Whether to uncordon the Node. This is only true if the same plan cordoned it. */
   readonly uncordon: boolean;
-  /** Where their server lines stood, for each load balancer. */
+  /** The former positions of the masters' server lines, by load balancer. */
   readonly knownLines: Readonly<Record<string, KnownLines>>;
 }
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
     cordon: { readonly node: string };
-    /** Pods that have ended and that the drain would trip over; one that runs again, or was replaced, stays. */
+    /** Deletes finished pods that would block the drain. A pod that is running again, or was replaced, is kept. */
     "delete-finished": {
       readonly node: string;
       readonly pods: readonly Pick<PodFacts, "namespace" | "name" | "uid">[];
@@ -42,13 +42,13 @@ declare module "../../engine/model/step.ts" {
     drain: {
       readonly node: string;
       readonly flags: readonly string[];
-      /** Seconds. */
+      /** The timeout in seconds. */
       readonly timeout: number;
-      /** Earlier drains have evicted pods of these controllers: this one waits until they are ready again. */
+      /** Controllers whose pods earlier drains evicted. This drain first waits until those pods are ready again. */
       readonly awaits: readonly ReadyPods[];
-      /** Controllers whose pods come back on this Node; the drain does not wait for them. @see pinnedControllers */
+      /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to go. */
       readonly pinned: readonly string[];
-      /** What is put back when it is blocked; undefined: nothing. */
+      /** What to roll back if the drain is blocked. If undefined, nothing is rolled back. */
       readonly back: ReturningHosts | undefined;
     };
   }
@@ -56,7 +56,7 @@ declare module "../../engine/model/step.ts" {
 
 type PlannedDrain = Step<"drain">;
 
-/** Nodes are made unschedulable first and drained last, so that no pod moves to a host that leaves. */
+/** Leaving nodes are cordoned first and drained last, so that no evicted pod is rescheduled onto a leaving node. */
 export const planDrain: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   const { nodes } = requireClusterFacts(world);
@@ -71,7 +71,7 @@ function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change)
   return unschedulable ? [] : [{ do: "cordon", host, node, title: `make ${node} unschedulable`, commands }];
 }
 
-/** While the Node exists: cordon, delete finished pods that are in the way, drain. A gone host is only cordoned. */
+/** For each master that still has a Node: cordon, delete finished pods, drain. A host that is gone is only cordoned. */
 function planMasterDrains(world: World, change: Change): Step[] {
   const cluster = requireClusterFacts(world);
   const through = stayingMasters(change)[0] ?? "";
@@ -84,7 +84,7 @@ function planMasterDrains(world: World, change: Change): Step[] {
     const pods = (cluster.pods[node] ?? []).filter(isEvictable);
     const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
     if (isDrained || isAcknowledgedGone(node, world, change)) return cordon;
-    // hosts that are drained later are put back with it if this drain is blocked
+    // If this drain is blocked, the masters that would be drained later are put back into service too.
     const others = leaving.slice(at).filter((name) => !isAcknowledgedGone(name, world, change));
     return [
       ...cordon,
@@ -103,7 +103,7 @@ function planMasterDrains(world: World, change: Change): Step[] {
 
 interface DrainContext {
   readonly node: string;
-  /** It, and those that leave and are drained after it. */
+  /** This master, and the leaving masters that are drained after it. */
   readonly others: readonly string[];
   readonly through: string;
   readonly pods: readonly PodFacts[];
@@ -137,7 +137,7 @@ function planDrainStep(
   };
 }
 
-/** What is put back, command by command, as far as it is known beforehand. */
+/** Lists the rollback commands for the printed plan, as far as they are known in advance. */
 function returnInWords(
   world: World,
   change: Change,
@@ -162,7 +162,7 @@ function returnInWords(
   ];
 }
 
-/** The lines of a leaving host that can be put back once they are out, `section server`; or why there are none. */
+/** Returns the leaving host's server lines that a rollback can restore, or the reason why there are none. */
 function rememberedServers(
   world: World,
   change: Change,

@@ -1,8 +1,8 @@
 /**
- * Leaving masters and nodes are made unschedulable and drained (budgets honoured). A master's drain that is blocked
- * stops the chain and says what blocks; then, as configured, everything is left as it is, or the Node is made
- * schedulable, the server lines are put back, proved UP, and the controllers are switched on. A node's stops it once
- * the other nodes are drained. Routers and the registry are scaled to the hosts that are left. delete forgets.
+ * Cordons and drains leaving masters and nodes, and scales routers and the registry to fit the remaining hosts. It
+ * never overrides a PDB. A blocked drain stops the run: at once for a master, and after the other nodes for a node.
+ * Depending on `drain.blocked`, the host is then left as it is or uncordoned, and a master gets its server lines and
+ * controllers back. Deleting the resource changes no host.
  */
 import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";

@@ -1,4 +1,4 @@
-/** The Node of a leaving host is deleted, and stays away. */
+/** Stops a leaving host's node service, deletes its Node, and verifies that the Node does not register again. */
 import { noteHeartbeats } from "../../actions/collect-cluster.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -10,7 +10,7 @@ import type { Step } from "../../engine/model/step.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { withWorkBeside } from "../../remote/machine/concurrently.ts";
 
-/** A host's Node must outlive its etcd member: a missing Node counts as a finished retirement. */
+/** The etcd member must be removed before the Node, because a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
   const { world } = await session.look(change);
   const view = stayingEtcd(world, change);
@@ -23,19 +23,18 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
     );
 }
 
-/** The first step behind all restarts, so the kubelets that stay are listened to from now on. */
+/** This is the first step after all restarts, so it also records the kubelet heartbeats for the final verification. */
 export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
   withWorkBeside(async (begin) => {
     begin(() => noteHeartbeats(context));
     await disableService(context, host, unit);
   });
 
-/** That of a master only after its member is gone. */
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
   await remoteHostOf(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
-  // a kubelet that nobody could stop gets the time to register again; the resource's closing look sees it once more
+  // Give a kubelet that could not be stopped time to register again. The resource's final check looks for that too.
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))
     throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);

@@ -1,4 +1,4 @@
-/** Plans the end of a leaving host as a node. */
+/** Plans to stop a leaving host's node service and to delete its Node. */
 import { deleteNodeCommand, unitCommand } from "../../cluster/commands.ts";
 import type { ServiceFacts } from "../../cluster/host/facts.ts";
 import { leavingAs, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -11,20 +11,20 @@ import type { Planner } from "../../engine/model/world.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "stop-node-service": { readonly unit: string };
-    /** `unstopped`: no step has proved its node service off. */
+    /** `unstopped` is set if no step could verify that the host's node service is stopped. */
     "delete-node": { readonly node: string; readonly unstopped?: true };
   }
 }
 
-/** The node service first, so that nothing registers the Node again; then the Node. */
+/** The node service is stopped before the Node is deleted, so that the kubelet cannot register the Node again. */
 export const planNodeRemoval: Planner = (world, change) =>
   Object.keys(leavingAs(change, "node")).flatMap((node): Step[] => {
     const facts = leavingMasterFacts(world, change, node);
     const there = requireClusterFacts(world).nodes.some((candidate) => candidate.name === node);
     const isPlain = isLeavingNode(node, change);
-    // only its Node shows that the machine still works for this cluster
+    // Without its Node, nothing shows that the machine still belongs to this cluster, so it is left unchanged.
     if (isPlain && !there) return [];
-    // stopping flanneld stops docker, in which a member of etcd may run
+    // Stopping flanneld also stops docker, which may be running an etcd member.
     const flannel = isPlain && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
     const name = nodeNameOf(node, change);

@@ -1,6 +1,6 @@
 /**
- * The Node objects: a leaving host's node service is stopped and disabled, a leaving node's flanneld too; then its Node
- * is deleted, and proved to stay away. delete forgets.
+ * Stops and disables a leaving host's node service (on a node, flanneld too), deletes its Node, and verifies that it
+ * stays deleted. It never deletes a master's Node before its etcd member. Deleting the resource changes no host.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";

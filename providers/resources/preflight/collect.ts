@@ -1,4 +1,4 @@
-/** Collects the facts for a decision: from every host that the configuration or an unfinished operation is about. */
+/** Collects the facts for Preflight's decision from every host in the configuration or in an unfinished operation. */
 import { nodeIndexOf } from "../../checks/nodes/known-nodes.ts";
 import { changeOf, withoutOpenOperations, withRetirements } from "../../engine/ledger/change.ts";
 import type { DecisionFacts } from "../../engine/ledger/decision.ts";
@@ -29,7 +29,7 @@ export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: 
     chain.basis(settings),
   );
 
-  // the cluster is queried through the first master that answers, so those that may be out of it come last
+  // The cluster is queried through the first master that answers, so masters that may not be in it yet come last.
   const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);
   const declared = stayingHosts(change);
   const stays = { ...filterKeys(declared, (name) => !doubtful.has(name)), ...declared };
@@ -39,7 +39,7 @@ export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: 
   const wanted = withLogIns(withRejoining(withStaying(change, stays), joins), logIns);
   const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), asks);
 
-  // without its Node, only the machine at a node's address can show whether the address is still that node's
+  // If a node has no Node object, only its machine id can show whether the address still belongs to that node.
   const index = nodeIndexOf(world);
   const withoutNode = filterKeys(nodes, (name) => {
     const { node, machine } = ledger.hosts[name]?.node ?? {};

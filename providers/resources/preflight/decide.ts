@@ -31,14 +31,14 @@ import { addressesOf } from "../../formats/roles.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
 export interface DecisionContext {
-  /** Names this run, with its date. */
+  /** The id of this run, which includes its date. */
   readonly run: string;
   readonly isFirstRun: boolean;
   /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
 }
 
-/** Flannel's files on nodes are edited when the nodes answer again, and etcd.conf when a member is back. */
+/** Unreachable flannel nodes and etcd members that are down still need their files edited when they are back. */
 const hasSilentHostsIn = (world: World, change: Change): boolean =>
   membersDown(change).length > 0 ||
   (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
@@ -50,7 +50,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
     `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
   const known = resumeInherited(withRecordedEnds(stored, world, survey), facts, newId);
   const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
-  /** The declared hosts, of which these masters come back. */
+  /** Returns a Change with the declared hosts, and with the returns that are open in the given ledger. */
   const declared = (returning: Ledger): Change =>
     withObservedNames(world, withHostNames(changeOf(returning, survey), names));
   const surveyed: DecisionInput = {
@@ -62,7 +62,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
     newId,
   };
 
-  // who comes back is decided first: all other decisions are about the masters that remain
+  // Returns are decided first, because all other decisions depend on which masters remain.
   const returns = decideReturns(surveyed);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
   const change = declared(
@@ -76,7 +76,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const lateReturns = decideLateReturns(situation, returns);
   const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
   const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
-  // a deleted line that starts no retirement may still leave a former member in the lists
+  // A master's line may be deleted without starting a retirement. Its former etcd member may then still be listed.
   const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
   const members = decideMembers(situation, masters, retiring);
   const nodes = decideNodes(situation);

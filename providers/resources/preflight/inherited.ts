@@ -1,6 +1,6 @@
 /**
- * Returns, rejoins and adoptions that come from a state without a ledger. Such a state looks the same after a killed
- * run and after a finished one, and since then an administrator may have taken the host out on purpose.
+ * Handles returns, rejoins and adoptions from an old state without a ledger. Such a state looks the same after a killed
+ * run and after a finished run, and an administrator may since have taken the host out of service on purpose.
  */
 import type { DecisionFacts, DecisionInput } from "../../engine/ledger/decision.ts";
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
@@ -8,17 +8,17 @@ import { Refusal } from "../../formats/text/refusal.ts";
 
 const resumeRisk = (name: string): string => `resume:${name}`;
 
-/** An operation that the transcript or the administrator confirms as interrupted goes on like a new one. */
+/** Resumes an operation as a new one if the last run's transcript or the administrator confirms the interruption. */
 export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
   updateOperations(ledger, ({ name, role, operation }) => {
     if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
-    // the transcript is about the run that stored `open`; after that, it may be about any other
+    // The transcript only applies to the run that stored the state `open`. Later, it may come from any other run.
     const isInterrupted = facts.wasInterrupted && operation.state === "open";
     const isConfirmed = isInterrupted || facts.survey.settings.acknowledge.includes(resumeRisk(name));
     return isConfirmed ? { id: newId(role, name), inherited: undefined, followUp: undefined } : undefined;
   });
 
-/** Those that would start something, and wait for an acknowledgement. */
+/** Returns a refusal for each inherited operation that would start a service and is waiting for an acknowledgement. */
 export const unclearOperations = (ledger: Ledger): Refusal[] =>
   listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
     if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];

@@ -1,6 +1,6 @@
 /**
- * The gate of the chain: asks everything, before anything changes, and refuses with every reason at once.
- * create/update touch nothing on the hosts. It never repairs.
+ * Runs first: collects the facts and checks the change before anything is modified, and reports all reasons for a
+ * refusal at once. It never changes or repairs a host.
  */
 import { withRememberedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
@@ -31,7 +31,7 @@ export const preflight = {
   name: "preflight",
   inputs: ({ acknowledge, etcd, masters }) => ({
     acknowledge,
-    // an empty input is left out, so that it makes no difference to older states
+    // Empty inputs are omitted, so that they cause no diff against older states.
     ...filterKeys(
       { etcdHosts: addressesOf(etcd.hosts), withoutEtcd: mastersWithoutEtcd({ masters }) },
       (_key, value) => Object.keys(value).length > 0,

@@ -1,7 +1,6 @@
 /**
- * May the change be done? Every check runs before anything is touched, and all refusals are reported at once. The
- * checks lie in files named after the sections of docs/refusals.md. A host that is not the one meant is reported alone,
- * since any other refusal would be about the wrong host. Work that an interrupted run has done is never a reason.
+ * Runs all of Preflight's checks and reports the refusals together. If an address leads to the wrong host, only that is
+ * reported, because other refusals would be misleading. Work done by an interrupted run never causes a refusal.
  */
 import { etcdHealth } from "../../actions/etcd/health.ts";
 import { checkBackupRoom } from "../../checks/backups-and-room.ts";
@@ -47,7 +46,7 @@ import type { Change, RememberedHosts, World } from "../../engine/model/world.ts
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
-/** These have the leaving nodes among the hosts that leave. */
+/** For these checks, the leaving hosts include the leaving nodes. */
 const checksOfNodesToo = new Set([
   checkPoolsOfNodes,
   checkDrains,
@@ -59,10 +58,10 @@ const checksOfNodesToo = new Set([
 ]);
 
 /**
- * @param before the masters of the last `up`; undefined when the cluster is adopted
- * @param known the hosts' identities at that time
- * @param acknowledged the risks that were acknowledged at that time
- * @param resumed the hosts whose retirement was unfinished at that time
+ * @param before the masters at the last `up`, or undefined on the first run for this cluster
+ * @param known the hosts' identities at the last `up`
+ * @param acknowledged the risks that were acknowledged at the last `up`
+ * @param resumed the hosts whose retirement was unfinished at the last `up`
  */
 export function runPreflightChecks(
   world: World,
@@ -76,7 +75,7 @@ export function runPreflightChecks(
   if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
   const unknown = refuseUnknownAddresses(world, change);
   const wrong = [
-    // a mistyped address is reported together with the other changes of the list
+    // A mistyped address is reported together with the other changes to the list of masters.
     ...(unknown.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
     ...unknown,
     ...refuseTakenFromDeclared(change),
@@ -144,14 +143,14 @@ export function runPreflightChecks(
   };
 }
 
-/** A killed run may just have stopped etcd's leader. Until another is elected, any refusal may be due to that. */
+/** A killed run may have just stopped the etcd leader. Until a new one is elected, any refusal may be temporary. */
 const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
   leavingHostNames(change).some((name) => {
     const facts = ifReachable(hosts[name]);
     return facts?.disabledPods.includes(etcdPod.manifest) === true || facts?.etcdService?.enabled === false;
   }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
-/** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */
+/** @throws Error if the check crashes, because the change is then not known to be safe */
 function runCheck(name: string, check: () => Partial<PreflightResult>): Partial<PreflightResult> {
   try {
     return check();

@@ -1,4 +1,4 @@
-/** Destroys the credentials on a retired host that a verified archive holds, and proves that they are gone. */
+/** Destroys a retired host's credentials if they are saved in a verified archive, and checks that they are gone. */
 import { join } from "node:path";
 import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../../backup/store/local-archive.ts";
@@ -16,16 +16,15 @@ import { escapeControls, truncatedList, lastLines } from "../../formats/text/quo
 import { Refusal } from "../../formats/text/refusal.ts";
 import { readOwnMachineId } from "../../remote/machine/local-host.ts";
 
-/** Different files that one command destroys. */
+/** The number of files with distinct contents that one command destroys. */
 const atOnce = 50;
 
-/** Seconds for one file: shred overwrites it three times and renames it once per letter, syncing each time. */
+/** `shred` overwrites a file three times and renames it once per letter of its name, with a sync each time. */
 const secondsPerFile = 6;
 
 /**
- * Safe to run twice: what is gone is not asked for again.
- * @param root put in front of every path on the host; for tests
- * @throws Refusal when it may not be done; Error with what is left; both say how it goes on
+ * It is safe to run twice, because files that are already gone are skipped. `root` is a path prefix for tests.
+ * @throws Refusal if destroying is not allowed; Error if files remain. Both explain how to continue.
  */
 export async function destroyCredentials(
   context: StepContext,
@@ -66,7 +65,7 @@ export async function destroyCredentials(
   if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
 }
 
-/** @throws Refusal; @returns the host's machine id */
+/** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
 async function checkPermission({ session, learnt, change: wanted }: StepContext, name: string): Promise<string> {
   session.forget();
   const { world, change } = await session.look(wanted);
@@ -78,13 +77,13 @@ async function checkPermission({ session, learnt, change: wanted }: StepContext,
 }
 
 /**
- * Users' kubeconfigs go first, since the master's own files show which servers are this cluster's. master-config.yaml
- * is next: without it, no later backup of the half-emptied host is taken.
+ * Users' kubeconfigs are destroyed first, because the master's own files show which servers belong to
+ * this cluster. master-config.yaml is next: without it, no later backup is taken of the partly emptied host.
  */
 const rankOf = ({ path }: HashedFile): number =>
   isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
 
-/** An archive must hold the file under its own name, or a return could not put it back. */
+/** The key includes the path, because a return can only restore a file that is archived under its own path. */
 export const archiveKey = (path: string, sha256: string): string => `${sha256} ${path}`;
 const archiveKeysOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
   [path, listedAs].map((name) => archiveKey(name, sha256));
@@ -99,7 +98,6 @@ const notDestroyed = (name: string, left: readonly HashedFile[], errors: readonl
   `${left.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
   `Destroy them there as root: ${shredFileCommands(left.slice(0, 12)).join("; ")}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
 
-/** The parts of a manifest that show which files its archive holds. */
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifest = z.object({
   host: z.string(),
@@ -119,21 +117,17 @@ const manifest = z.object({
   stored: z.object({ sha256 }).optional(),
 });
 
-/** An archive, and the wanted files that its manifest lists. */
 interface CandidateArchive {
   readonly archive: string;
   readonly takenAt: string;
-  /** The hash of the stored file, encrypted or not. */
+  /** The hash of the archive file as it is stored, whether encrypted or not. */
   readonly sha256: string;
   readonly holds: readonly string[];
 }
 
 /**
- * Looks through the archives of a machine, the newest first, until each wanted file is found. Only one whose bytes are
- * what its manifest says counts.
- * @param folder of that host's archives
- * @param wanted the `archiveKey` of each file
- * @returns which of them are saved; undefined when no archive is whole
+ * Searches a machine's archives, newest first, for the wanted files (given by `archiveKey`). An archive only counts if
+ * its hash matches its manifest. Returns the keys that were found, or undefined if no archive is intact.
  */
 export async function savedFiles(
   folder: string,
@@ -144,7 +138,7 @@ export async function savedFiles(
   for (const archive of await tarArchivesIn(folder)) {
     const { data } = manifest.safeParse(await readManifest(archive));
     if (data?.host !== name || data.machineId !== machine) continue;
-    // without that the encrypted file could not be compared with anything
+    // An encrypted archive cannot be verified without the hash of the stored file.
     if (data.encrypted !== undefined && data.stored === undefined) continue;
     const holds = restorableKeys(data.entries).filter((key) => wanted.has(key));
     listed.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds });
@@ -159,7 +153,7 @@ export async function savedFiles(
   return saved;
 }
 
-/** A hard link has the content of its target. */
+/** A hard link counts as a file with the content of its target. */
 function restorableKeys(entries: z.infer<typeof manifest>["entries"]): string[] {
   const files = new Map(entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
   return entries.flatMap(({ path, type, target = "" }) => {

@@ -14,7 +14,7 @@ import { mostProofSeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
 import { type Trouble, addAnswer, noProgress, troublesOf } from "./regressions.ts";
 
-/** Never fails for the host: one that cannot be asked is reported as such. */
+/** An unreachable host is reported as unreachable, and does not fail the step. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
   const backupDirectory = context.change.settings.backup.directory;
   const table = credentialsOf(step.host, backupDirectory, step.as);
@@ -36,7 +36,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
   return record;
 }
 
-/** Seconds between two questions: leases are renewed every 2, kubelets are heard every 10. */
+/** Leases are renewed every 2 s, and kubelets send a heartbeat every 10 s. */
 const secondsBetweenAnswers = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
 
 export async function proveCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterProof> {
@@ -52,7 +52,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
     "the cluster goes on as before",
     mostProofSeconds,
     async () => {
-      // the masters take turns, in case one of them cannot answer
+      // Query the masters in turn, in case one of them cannot answer.
       const facts = await askForProof(context, masters[questions++ % masters.length] ?? step.host);
       const now = Date.now() / 1000;
       const elapsed = now - started / 1000;
@@ -64,7 +64,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
         since: step.since,
         elapsed,
       });
-      // end before `pollUntilDone` would call it a failure
+      // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
       return elapsed >= mostProofSeconds - 1 || !current.some(({ passes }) => passes)
         ? { done: current.map(({ says }) => says) }
         : { seen: current.map(({ says }) => says).join("; ") };

@@ -1,4 +1,4 @@
-/** Plans the report on each leaving host, and the destruction of its credentials if that is configured. */
+/** Plans the cluster's final verification, the report on each leaving host, and the destruction of its credentials. */
 import { retiredAs } from "../../checks/destroying-credentials.ts";
 import { leftoverFindings } from "../../checks/leftovers/findings.ts";
 import { unsearchedPlaces } from "../../checks/leftovers/format.ts";
@@ -16,17 +16,17 @@ import { isReachable } from "../../formats/facts.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     report: {
-      /** The places that still name the retired host. */
+      /** The places that still refer to the retired host. */
       readonly findings: readonly Finding[];
       readonly notSwept: readonly string[];
-      /** Why it is not looked at: it is gone. */
+      /** If the host is unreachable, the reason why. The host is then not inspected. */
       readonly gone: string | undefined;
-      /** The step before has destroyed what it may. */
+      /** True if the previous step destroys the host's credentials. */
       readonly destroyed?: true;
-      /** Absent: as a master. */
+      /** The role in which the host was retired. Undefined means as a master. */
       readonly as?: RetiredAs;
     };
-    /** The files are looked for when the step runs. */
+    /** The files to destroy are only determined when the step runs. */
     "destroy-credentials": object;
   }
 }
@@ -38,7 +38,7 @@ export const planReport: Planner = (world, change) => {
     const facts = world.hosts[host];
     const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
     const as = retiredAs(host, change);
-    // no archive holds the credentials of a node
+    // Nodes are not backed up, so their credentials are never destroyed.
     const isSaved = as !== "node" && !staysOtherwise(host, world, change);
     const destroys = change.settings.credentials === "destroy" && gone === undefined && isSaved;
     const there = destroys ? "which credentials are left on it" : "which credentials are on it";
@@ -75,16 +75,15 @@ function destruction(host: string, change: Change): Step {
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "prove-cluster": {
-      /** When the last API was started, in seconds since the epoch by the clock of its master; 0: unknown. */
+      /** The time of the latest API start, in seconds since the epoch by that master's clock, or 0 if unknown. */
       readonly since: number;
     };
   }
 }
 
-/** Seconds that it waits, at most. */
 export const mostProofSeconds = 120;
 
-/** One step, when somebody leaves or joins. It changes nothing. */
+/** Plans the read-only verification of the cluster, if a host leaves or joins in this run. */
 export function planProof(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (hasNoOperations(change) || host === undefined) return [];

@@ -1,4 +1,4 @@
-/** The final report of a retired host, as it is kept and as it is printed. */
+/** Builds the final report on a retired host for the stack's outputs, and renders it as text. */
 import { isLeftToPeople } from "../../checks/leftovers/findings.ts";
 import { findingsInWords } from "../../checks/leftovers/format.ts";
 import { shredCommands, uncheckedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
@@ -12,13 +12,13 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface RetiredHost {
   readonly name: string;
-  /** ISO 8601. */
+  /** The time of the report, in ISO 8601 format. */
   readonly at: string;
   readonly findings: readonly Finding[];
   readonly notSwept: readonly string[];
   readonly seen: CredentialFacts | Unreachable;
   readonly backupDirectory: string;
-  /** The step before has destroyed what it may. */
+  /** True if the previous step destroyed the host's credentials. */
   readonly destroyed?: boolean;
   readonly as?: RetiredAs | undefined;
   readonly dependents?: readonly string[] | undefined;
@@ -81,7 +81,6 @@ function assumedCredentials(credential: Credential): KeptCredential[] {
   return [...files, ...folders].map((path) => ({ path, what, rotation, handling, ...(reason && { reason }) }));
 }
 
-/** As it is printed at the end of the run; one line each. */
 export function renderReport(name: string, record: RetirementRecord): string[] {
   const { credentials: kept } = record;
   const loud = record.notMended.map((place) => `STILL THERE: ${place}`);
@@ -123,7 +122,7 @@ const headOf = ({ destroyed }: RetirementRecord): string =>
 
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
-/** One line for each kind, with the latest end of its certificates. */
+/** Renders one line for each kind of credential, with the latest expiry date of its certificates. */
 function grouped(kept: readonly KeptCredential[]): string[] {
   const kindOf = ({ what, reason }: KeptCredential): string =>
     reason === undefined ? what : `${what} (review: ${reason})`;

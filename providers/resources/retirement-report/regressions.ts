@@ -1,4 +1,4 @@
-/** What works worse in the cluster than before the run, one sentence each. */
+/** Finds what works worse in the cluster than before the run, and describes each problem in one sentence. */
 import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type ClusterBefore, controllerKey } from "../../cluster/api/facts.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
@@ -8,19 +8,19 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface Trouble {
   readonly says: string;
-  /** It may pass by itself, and is waited for. */
+  /** True if the problem may be temporary, so the verification keeps waiting. */
   readonly passes: boolean;
 }
 
-/** Kubelets and controllers write times by their own clocks, so only a time that changes shows life. */
+/** Kubelets and controllers use their own clocks, so only a changing timestamp shows that they are running. */
 export interface ProofProgress {
-  /** When each Node's kubelet had been heard last, as the first answer has it. */
+  /** The time of each Node's last heartbeat when the Node was first queried. */
   readonly first: Readonly<Record<string, number>>;
   readonly leases: WatchedLeases;
 }
 export const noProgress: ProofProgress = { first: {}, leases: {} };
 
-/** @param at in seconds, by the clock of whoever asks */
+/** @param at the time of the query in seconds, by this machine's clock */
 export const addAnswer = (
   { first, leases }: ProofProgress,
   { nodes, leases: now }: ProofFacts,
@@ -32,21 +32,20 @@ export const addAnswer = (
 
 export interface ProofQuestion {
   readonly before: ClusterBefore;
-  /** Declared names of the hosts that leave. */
+  /** The declared names of the leaving hosts. */
   readonly leaving: readonly string[];
-  /** The declared name of a Node. */
+  /** Maps a Node's name to the declared host name. */
   readonly declared: (node: string) => string;
-  /** When the last API was started, in seconds since the epoch; 0: unknown. */
+  /** The time of the latest API start, in seconds since the epoch, or 0 if unknown. */
   readonly since: number;
-  /** Seconds since the first question. */
+  /** Seconds since the first query. */
   readonly elapsed: number;
 }
 
-/** Seconds that two hosts' clocks may differ. */
+/** The maximum expected difference between two hosts' clocks, in seconds. */
 const mostClockSkew = 60;
-/** Seconds that the scheduler gets to retry a pod that it could not place. */
+/** The time that the scheduler gets to retry a pod that it could not schedule. */
 const secondsToReschedule = 30;
-/** The most names in a sentence, and the most sentences. */
 const [mostNames, mostSentences] = [3, 12];
 
 export function troublesOf(facts: ProofFacts, proof: ProofProgress, at: number, known: ProofQuestion): Trouble[] {
@@ -106,7 +105,7 @@ function nodeTroubles(nodes: readonly NodeBeat[], { first }: ProofProgress, know
   ];
 }
 
-/** Pods that took the place of those that the drain moved: of the same owner. */
+/** Reports Pending pods that replace evicted pods. A replacement is recognized by having the same controller. */
 function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed }: ProofQuestion): Trouble[] {
   const moved = new Set(leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)));
   const theirs = pending.filter((pod) => pod.controller !== "" && moved.has(controllerKey(pod)));
@@ -120,7 +119,7 @@ function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed 
   );
 }
 
-/** One sentence for all that have the same reason: a cluster may lose 300 Nodes at once. */
+/** Writes one sentence for all items with the same reason, because a cluster may lose 300 Nodes at once. */
 function troublesByReason<T extends { readonly name: string }>(
   some: readonly T[],
   head: (names: string, isSingle: boolean, first: T) => Trouble,

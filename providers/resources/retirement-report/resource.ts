@@ -1,7 +1,8 @@
 /**
- * Reports whether the cluster works as before, what still names a retired host, and which credentials are on it. With
- * `credentials: destroy` an update first destroys those that an off-host archive holds; otherwise it changes nothing.
- * Its last step records the end of the run's operations on the masters. delete forgets. It never destroys backups, etcd's data or ssh keys.
+ * Reports whether the cluster works as before, what still refers to a retired host, and which credentials are on it.
+ * With `credentials: destroy`, it first destroys those that an archive on this machine holds, but never backups, etcd
+ * data or SSH keys. Its only other change is to record on the masters that the run's operations have finished. Deleting
+ * the resource changes no host.
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
 import { planEnd } from "../../engine/ledger/ends.ts";

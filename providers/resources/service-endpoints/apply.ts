@@ -1,9 +1,9 @@
-/** Takes an API's address out of the `kubernetes` service, and waits until only the staying masters are in it. */
+/** Waits until the `kubernetes` service lists only the remaining masters. */
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { queryEndpoints, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 
-/** The APIs take a stopped one's address out themselves, at once or when its lease ends. */
+/** The API servers remove a stopped API's address themselves, either immediately or when its lease expires. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
   await pollUntilDone(context, "the kubernetes service names exactly the masters that stay", 90, async () => {
     const addresses = (await queryEndpoints(context, step.host)).addresses.toSorted();

@@ -1,4 +1,4 @@
-/** ServiceEndpoints: the addresses of the `kubernetes` service. */
+/** Plans to wait until the API servers have removed the leaving masters from the `kubernetes` service. */
 import { leavingAs, stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { requireClusterFacts, noHostLeaves } from "../../engine/model/planner.ts";
 import type { Planner } from "../../engine/model/world.ts";
@@ -9,7 +9,6 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** The kubernetes service must name exactly the masters that stay; the APIs see to that, this waits. */
 export const planEndpoints: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   const wanted = Object.values(stayingAs(change, "master")).toSorted();

@@ -1,6 +1,6 @@
 /**
- * The addresses of the `kubernetes` service (vendor's 5.2.1.3, step 6). Changes nothing: waits, bounded, until they are
- * those of the masters that stay.
+ * Waits, with a timeout, until the `kubernetes` service lists exactly the remaining masters (vendor's 5.2.1.3, step 6).
+ * It never changes a host.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";

@@ -1,6 +1,6 @@
 /**
- * Which control plane manifests run where: on a leaving host the API goes off. Its manifest is moved to disabled/,
- * never deleted; controller.yaml belongs to Controllers, etcd.yaml to EtcdMembership. delete forgets.
+ * Stops the API on a leaving master by moving its manifest to disabled/. It never deletes a manifest. Controllers
+ * handles controller.yaml, and EtcdMembership handles etcd.yaml. Deleting the resource changes no host.
  */
 import { stopStaticPod } from "../../actions/static-pods/apply.ts";
 import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/plan.ts";

@@ -33,7 +33,7 @@ export async function prepareFirstStart(context: StepContext, name: string, firs
 
 const showNetworkManager = "systemctl show -p ActiveState -p ActiveEnterTimestampMonotonic NetworkManager.service";
 
-/** The unit is active before its devices are configured. A device that never comes up must not block the run. */
+/** NetworkManager is active before its devices are configured. A device that never comes up must not block the run. */
 const awaitDevices = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
 
 async function restartNetworkManager(context: StepContext, name: string): Promise<void> {
@@ -48,7 +48,7 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
   await host
     .run(restartNetworkManagerCommand, { what: "restarting NetworkManager", deadline: 20 })
     .catch((error: unknown) => {
-      // the restart may cut the connection before the answer arrives
+      // The restart may drop the SSH connection before the command's result arrives.
       if (unknownOutcomes(error).length === 0) throw error;
     });
   const askRestarted = async (): Promise<{ done: true } | { seen: string }> => {
@@ -66,7 +66,7 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
   );
 }
 
-/** Prints what becomes of a connection to each port. */
+/** Tries each port, and prints `open` (connected), `free` (connection refused) or `shut` (blocked). */
 export const knockScript = (address: string, ports: readonly number[]): string =>
   sh`for port in ${ports.map(String)}; do
   said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1) && said=open
@@ -81,7 +81,7 @@ async function knock(context: StepContext, name: string, from: string, ports: re
   return stdout.split("\n");
 }
 
-/** A member that the others cannot reach would count against the quorum, so this is verified before etcd is touched. */
+/** Runs before etcd is changed, because a member that the others cannot reach would count against the quorum. */
 async function requireOpenPorts(context: StepContext, name: string, { from, ports }: FirstStart): Promise<void> {
   const [address, answers] = [addressOf(context, name), await knock(context, name, from, ports)];
   const open = ports.filter((port) => answers.includes(`${port} open`));
@@ -98,13 +98,13 @@ async function requireOpenPorts(context: StepContext, name: string, { from, port
     );
 }
 
-/** The SDN's DNS server may start a moment after the network. */
+/** Retries the lookup, because the SDN's DNS server may start shortly after the network. */
 export const resolveScript = (tries: number): string =>
   sh`left=${tries}; until timeout 5 getent hosts ${clusterDnsName} >/dev/null; do
   left=$((left - 1)); [ "$left" -gt 0 ] || { echo unresolved; exit; }; sleep 2
 done; echo resolved`;
 
-/** Reports as notes what does not work on the running master. Never throws. @param from a remaining master */
+/** Reports blocked ports and DNS failures as notes. Never throws. @param from the remaining master to test from */
 export async function checkPortsAndDns(context: StepContext, name: string, from: string): Promise<void> {
   const ports = secondaryPorts.map(({ port }) => port);
   const answers = await knock(context, name, from, ports).catch(messageOf);
@@ -117,7 +117,7 @@ export async function checkPortsAndDns(context: StepContext, name: string, from:
     queryHost(remoteHostOf(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
       stdout.trim(),
     );
-  // a cluster may have another domain, or hosts that do not use its DNS
+  // Compare with a remaining master, since a cluster may use another domain, or its hosts may not use the cluster DNS.
   if ((await resolve(from, 1)) === "resolved" && (await resolve(name, 5)) === "unresolved")
     context.session.pages.found(
       `${clusterDnsName} resolves on ${from}, but not on ${name}: check /etc/resolv.conf and dnsmasq there, or it cannot pull from the cluster's registry`,

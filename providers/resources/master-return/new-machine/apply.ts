@@ -1,4 +1,4 @@
-/** Makes an empty machine the master that an archive is of. */
+/** Restores a master's archive on an empty machine, takes the host out of the pools, and removes its old member. */
 import { posix } from "node:path";
 import { removeMember } from "../../../actions/etcd/apply.ts";
 import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
@@ -30,11 +30,11 @@ export async function putMasterOnMachine(context: StepContext, step: Step<"resto
 
 interface UnpackOptions extends Pick<Restoration, "run" | "root"> {
   readonly settings: Settings;
-  /** The id of the only machine that may get the files. */
+  /** The machine id that the host must have. No files are written to any other machine. */
   readonly machine: string;
 }
 
-/** The API's manifest comes last: as long as it is missing, the next run puts the archive back again. */
+/** The API's manifest is written last, because the next run restores the archive again if that manifest is missing. */
 export async function unpackMaster(
   host: RemoteHost,
   { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,
@@ -59,7 +59,7 @@ export async function unpackMaster(
   const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
   const stdin = linksList([...new Set(folders), ...entries.links], run);
   await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });
-  // of a manifest that is there twice, the one that ran
+  // If the archive has both an enabled and a disabled copy of a manifest, use the enabled copy.
   const byName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
   const manifests = [...byName]
     .toSorted(([a], [b]) => Number(hasApiManifest([a])) - Number(hasApiManifest([b])))

@@ -1,4 +1,4 @@
-/** Plans what only a master on an empty machine needs: its files, its old member away, and nobody sent to it early. */
+/** Plans the extra steps for a master on an empty machine: restore files, leave the pools, remove the old member. */
 import { describeTakeOut, poolsToLeave } from "../../../actions/pools/plan-out-of-service.ts";
 import { removeMemberCommand } from "../../../cluster/commands.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
@@ -20,7 +20,7 @@ declare module "../../../engine/model/step.ts" {
   interface Steps {
     "restore-master": Pick<MasterArchive, "archive" | "paths">;
     "take-out": { readonly node: HostIdentity; readonly balancers: readonly string[] };
-    /** `of`: the master whose machine took the member's data along. */
+    /** `of` is the master whose etcd data was lost with its old machine. */
     "remove-lost-member": { readonly member: string; readonly of: string };
   }
 }
@@ -60,7 +60,7 @@ export function lostMemberSteps(of: string, world: World, change: Change): Step[
   return [{ do: "remove-lost-member", host, member, of, title, commands: [removeMemberCommand(member)] }];
 }
 
-/** Undefined once a static pod may run there: a restart of docker would end it. */
+/** Returns undefined if a static pod may already run on the host, because restarting docker would stop that pod. */
 export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
   if (
     returningHosts(change)[name]?.anew !== true ||

@@ -1,4 +1,4 @@
-/** `up --approved`: carries out exactly the approved plan, or nothing. */
+/** Implements `up --approved`, which applies exactly the approved plan or changes nothing. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { approvedVariable } from "../providers/remote/record/origin.ts";
 
-/** What follows `--approved`, and the other words. @throws Refusal for an `up` that shows nothing first */
+/** Splits the value of `--approved` from the other arguments. Throws a Refusal if the preview would be skipped. */
 export function readApprovedOption(words: readonly string[]): { approved: string; rest: string[] } {
   const at = words.findIndex((word) => /^--approved(?:=|$)/.test(word));
   const [, joined] = /^--approved=(.*)$/.exec(words[at] ?? "") ?? [];
@@ -26,7 +26,7 @@ export function readApprovedOption(words: readonly string[]): { approved: string
 
 /**
  * Runs `up` with an approved plan.
- * @param run starts pulumi with more in its environment, and waits for it
+ * @param run starts pulumi with additional environment variables, and returns its exit status
  */
 export async function upApproved(
   approved: string,
@@ -45,7 +45,7 @@ export async function upApproved(
   });
 }
 
-/** Gives the work a temporary path to which a preview can write its plan. */
+/** Calls `work` with a temporary path to which a preview can write its plan, and deletes the file afterwards. */
 export async function withPlanFile<T>(work: (path: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
   try {
@@ -55,7 +55,6 @@ export async function withPlanFile<T>(work: (path: string) => Promise<T>): Promi
   }
 }
 
-/** The most differences that are shown. */
 const most = 20;
 
 export function planDifferences(approved: PlanDocument, now: PlanDocument): string[] {
@@ -86,7 +85,7 @@ const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
 /** etcd's revision changes with every write, so it does not count as a difference. */
 const withoutRevision = (title: string): string => title.replace(/ at revision \d+ or later/, "");
 
-/** @throws Refusal for anything else */
+/** @throws Refusal if the file was not written by `plan --json` */
 export function readPlanFile(path: string): PlanDocument {
   const text = readFileSync(path, "utf8");
   try {

@@ -1,4 +1,4 @@
-/** `backup`: takes a fresh set of the declared hosts, and changes nothing else. It needs neither pulumi nor its state. */
+/** The `backup` command takes a new backup set of the declared hosts. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { hostsInService } from "../providers/backup/in-service.ts";
@@ -46,14 +46,14 @@ export async function backupCommand(words: readonly string[]): Promise<number> {
   }
 }
 
-/** Masters and etcd side by side; where one fails, the other is taken all the same. */
+/** Backs up the masters and etcd concurrently. If one of the two fails, the other still completes. */
 async function takeSet(session: Session, say: (text: string) => void): Promise<{ done: Step[]; troubles: string[] }> {
   await session.encryption();
   const first = await lookAtDeclared(session);
   if (stayingMasters(first.change).length === 0)
     throw new Refusal("nobody-answers", `nothing was backed up:\n${first.missed.join("\n")}`);
   await session.permit(first.change);
-  // another run may have ended while the lock was taken
+  // Collect the facts again, because another run may have finished while this one was acquiring the lock.
   const { world, change, missed } = await lookAtDeclared(session);
   const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
   const context = { session, change, learnt: session.learnt, say: () => undefined };

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** `openshift-masters <command>` in the folder of a project: its own commands, and those of pulumi for all else. */
+/** The entry point of `openshift-masters <command>`. It runs our own commands, and passes all others to pulumi. */
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/say.ts";
 import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withManualLine } from "./help.ts";
@@ -8,7 +8,7 @@ import { takeOption, verbAt, wantsHelp } from "./pulumi-words.ts";
 
 type SubcommandRun = (words: readonly string[]) => Promise<number>;
 
-/** Each is loaded when it is wanted: a preview needs none of them. */
+/** The commands are loaded on demand, because a preview needs none of them. */
 const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> = {
   init: async () => (await import("./init.ts")).initCommand,
   migrate: async () => (await import("./migrate.ts")).migrateCommand,
@@ -22,7 +22,7 @@ const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> =
   lock: async () => (await import("./lock.ts")).lockCommand,
 };
 
-/** For bash: \`source <(openshift-masters completion)\`; zsh takes it after \`bashcompinit\`. */
+/** Returns the script for `source <(openshift-masters completion)` in bash. In zsh, run `bashcompinit` first. */
 function completion(): string {
   const verbs = Object.keys(helpByName).map((name) => name.replace(/ .*/, ""));
   return `complete -W "${[...new Set(verbs), "config", "completion", "help", "version"].join(" ")}" openshift-masters\n`;

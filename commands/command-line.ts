@@ -1,4 +1,4 @@
-/** What the commands share: their options, their output, and a question at the terminal. */
+/** Helpers that the commands share, for parsing options, writing output and asking for confirmation. */
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
@@ -15,7 +15,7 @@ export const flagOption = { type: "boolean", default: false } as const;
 export const stackOption = { type: "string", short: "s" } as const;
 export const stackOptions = { stack: stackOption, "config-file": textOption, quiet: flagOption };
 
-/** An absolute path, so that it still leads there after `openStack` has changed the folder. */
+/** Makes the path absolute, so that it remains valid after `openStack` has changed the working directory. */
 export const pathOption = (path: string | undefined): string | undefined =>
   path === undefined ? undefined : resolve(expandHome(path));
 
@@ -28,7 +28,7 @@ export const stackOptionsOf = (values: { stack?: string; "config-file"?: string;
   quiet: values.quiet,
 });
 
-/** Runs a reader of options. @throws Refusal with its error, followed by the command's usage */
+/** Runs an option parser. If it fails, throws a Refusal with its error and the command's usage. */
 export function withUsage<T>(command: OwnCommandName, read: () => T): T {
   try {
     return read();
@@ -43,7 +43,7 @@ const unwritableOutput = (output: string, error: unknown): Refusal =>
     `cannot write ${output} (${errorCode(error)}): check that its folder exists, is writable and has free space`,
   );
 
-/** Finds a wrong `--output` before the work is done whose result it would lose. @throws Refusal */
+/** Refuses an unwritable `--output` up front, so that the result of the work is not lost. */
 export function requireWritable(output: string | undefined): void {
   if (output === undefined) return;
   try {
@@ -53,7 +53,7 @@ export function requireWritable(output: string | undefined): void {
   }
 }
 
-/** @param output the value of `--output` @throws Refusal when it cannot be written */
+/** Writes to the `--output` file, or to stdout if there is none. Throws a Refusal if the file is not writable. */
 export function printOrWrite(text: string, output: string | undefined): void {
   if (output === undefined) process.stdout.write(text);
   else
@@ -67,7 +67,7 @@ export function printOrWrite(text: string, output: string | undefined): void {
 export const formOptions = { html: flagOption, json: flagOption, output: textOption };
 export type DocumentForm = "text" | "html" | "json";
 
-/** @throws Error when both flags are given */
+/** @throws Error if both flags are given */
 export function chosenForm({ html, json }: { readonly html: boolean; readonly json: boolean }): DocumentForm {
   if (html && json) throw new Error("one form at a time");
   return html ? "html" : json ? "json" : "text";
@@ -79,13 +79,13 @@ export const documentIn = <T>(
   pages: Readonly<Record<"text" | "html", (document: T) => string>>,
 ): string => (form === "json" ? `${JSON.stringify(document, null, 2)}\n` : pages[form](document));
 
-/** Ends a document that says no with its place in the manual, unless a program reads it. @returns the exit status */
+/** After a negative result, prints a link to the manual (except with JSON output), and returns exit status 1. */
 export function endWithManualLine(form: DocumentForm, code: keyof typeof manualPlaceByCode): 1 {
   if (form !== "json") process.stderr.write(`\n${manualLine(manualPlaceByCode[code])}\n`);
   return 1;
 }
 
-/** Whether the question was answered with yes; stdin must be a terminal. */
+/** Returns true if the user answers yes. Stdin must be a terminal. */
 export async function askToConfirm(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const answer = await terminal.question(`${question} (yes/no) `);

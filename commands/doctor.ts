@@ -1,4 +1,4 @@
-/** `doctor`: are the masters healthy and alike, and could one be retired tonight? It changes nothing. */
+/** The read-only `doctor` command checks that the masters are healthy and consistent, and could be retired now. */
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";

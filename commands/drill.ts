@@ -1,4 +1,4 @@
-/** `drill`: boots a set of backups on this machine, closed off, and tells on one page what came up. */
+/** The `drill` command boots a backup set on this machine, in isolation, and reports the result on one page. */
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
@@ -29,7 +29,7 @@ import { drillHtml, drillProblems, drillText } from "./documents/drill-page.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 interface DrillOptions extends StackOptions {
-  /** A set's name, its run id, or one of its files. */
+  /** The backup set to boot, given as its name, its run id, or one of its files. */
   readonly set: string | undefined;
   readonly master: string | undefined;
   readonly identity: string | undefined;
@@ -65,13 +65,13 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
   const { form, output, quiet } = options;
   requireWritable(output);
   const write = (report: DrillReport): void => {
-    // On a terminal, the refusal is all that there is to say about a drill that was not tried.
+    // If the drill was not attempted, text output needs no report, because the error message says everything.
     const prints = !quiet && (form !== "text" || report.result !== "not tried");
     if (prints || output !== undefined)
       printOrWrite(documentIn(form, report, { text: drillText, html: drillHtml }), output);
   };
   const { report, code = "drill-failed" } = await drillStack(options).catch((error: unknown) => {
-    // The page of an earlier night must not go on saying that the backup boots.
+    // Overwrite the report of an earlier drill, which would still say that the backup boots.
     write(notTriedReport(new Date(), messageOf(error)));
     throw error;
   });

@@ -1,4 +1,4 @@
-/** What a run has left on this machine, gathered for its page. */
+/** Collects the record lines and backup manifests of a run, for `record --html`. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -8,29 +8,29 @@ import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
 import { type JournalLines, linesOfRuns, proveRecord, withDetails } from "./recorded-lines.ts";
 
 export interface RecordSources {
-  /** The transcript's lines, and the journals' for runs that only they have. */
+  /** The transcript's lines, plus the journals' lines for runs that are missing from the transcript. */
   readonly lines: Iterable<string>;
   readonly runs: readonly RunSummary[];
-  /** How many lines of the transcript are not ours, or not whole. */
+  /** The number of lines in the transcript that are truncated or were not written by this program. */
   readonly unread?: number;
-  /** Folder of the backups. */
+  /** The folder that contains the backups. */
   readonly archive: string;
-  /** When the hosts were asked. */
+  /** Undefined if the hosts' journals were not queried. */
   readonly journals: JournalLines | undefined;
 }
 
-/** The evidence of a run, with the unfinished runs for the same hosts right before it. */
+/** Collects the evidence for a run, including the unfinished runs for the same hosts that directly precede it. */
 export function evidenceOf(
   { lines, runs, unread = 0, archive, journals }: RecordSources,
   chosen: RunSummary,
   isAlive: (run: RunSummary) => boolean,
 ): RunEvidence {
   const attempts: [RunSummary, ...RunSummary[]] = [chosen];
-  // A nightly backup stands alone: it may fail every night for years, because one host is down.
+  // A backup-only run has no earlier attempts. It may fail every night for years because one host is down.
   const earlier = chosen.begin?.only === undefined ? runs.slice(0, runs.indexOf(chosen)) : [];
   for (const run of earlier.toReversed()) {
     if (run.begin?.only !== undefined) continue;
-    // how one from the journals ended is not known
+    // The result of a run that is known only from the journals is unknown, so it counts as finished.
     const isOver = run.end?.result === "done" || run.fromJournals === true;
     if (isOver || !isSameRetirement(run, chosen)) break;
     attempts.unshift(run);
@@ -48,7 +48,7 @@ export function evidenceOf(
   };
 }
 
-/** A later attempt may have fewer nodes left to do, or more; the masters and members are the same. */
+/** Two attempts at one retirement have the same masters and etcd members, but their lists of nodes may differ. */
 function isSameRetirement({ begin: earlier }: RunSummary, { begin: later }: RunSummary): boolean {
   const hosts = (begin: RunSummary["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
   if (hosts(earlier) !== hosts(later) || String(earlier?.returns) !== String(later?.returns)) return false;
@@ -64,7 +64,7 @@ const backupManifest = z.object({
   bytes: z.number(),
 });
 
-/** A run's backups, found by the run's id in the names of their manifests. */
+/** Finds a run's backups by the run id in the file names of their manifests. */
 function backupsOf(archive: string, run: string): RunBackup[] {
   return entriesOf(archive).flatMap((folder) =>
     entriesOf(join(archive, folder))
@@ -77,7 +77,7 @@ function backupsOf(archive: string, run: string): RunBackup[] {
   );
 }
 
-/** None for a file, a dangling link or a folder that cannot be read. */
+/** Returns an empty list for a file, a dangling link or an unreadable folder. */
 function entriesOf(folder: string): string[] {
   try {
     return readdirSync(folder);

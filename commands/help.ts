@@ -1,14 +1,14 @@
-/** What `--help` says of each command, and the place in the manual at the end of a command's refusal. */
+/** The `--help` text of each command, and the link to the manual that follows a command's refusal. */
 import { type ManualPlace, manualLine, ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, manualLineOf } from "../providers/formats/text/refusal.ts";
 
 interface CommandHelp {
   readonly what: string;
-  /** What follows the command's name. */
+  /** The synopsis, without the command's name. */
   readonly usage: string;
-  /** Options and exit status. */
+  /** The description of the options and the exit status. */
   readonly details?: string;
-  /** What follows the command's name. */
+  /** Example arguments, without the command's name. */
   readonly example: string;
   readonly manual: ManualPlace;
 }
@@ -19,7 +19,7 @@ const stackHelp = `The stack is that of --config-file or --stack (-s), else of P
 the only one; \`stack select\` is ignored. It is named on stderr unless --quiet.
 --cwd (-C) runs the command in another folder.`;
 
-/** The commands of pulumi that the manual relies on. */
+/** Help for the pulumi commands that the manual uses. */
 export const helpOfPulumi = {
   preview: {
     what: "what a change of the configuration would do on every host",
@@ -221,7 +221,7 @@ export const helpByName: Readonly<Record<CommandName, CommandHelp>> = { ...helpO
 
 export const isOwnCommand = (name: string): name is OwnCommandName => Object.hasOwn(helpOfOwn, name);
 
-/** As it is typed here. A checkout has no script for the two commands that set up an installed package. */
+/** Returns the command line as the user would type it. A checkout has no npm script for `init` and `migrate`. */
 function commandAsTyped(name: CommandName, words: string): string {
   if (name === "init" || name === "migrate") return `npx openshift-masters ${name} ${words}`;
   return isOwnCommand(name) ? ownCommand(name, words) : ownCommand("pulumi", name, words);
@@ -262,7 +262,7 @@ example: npx openshift-masters preview
 ${manualLine({ page: "README.md" })}
 `;
 
-/** Runs a command; its refusal ends with the place in the manual, which for a wrong use is the command's own page. */
+/** Runs a command, and appends a link to the manual to any Refusal. A usage error links to the command's own page. */
 export async function withManualLine(name: CommandName, run: () => Promise<number>): Promise<number> {
   try {
     return await run();

@@ -1,4 +1,4 @@
-/** The message of an `up` in `pulumi stack history`: what the configuration asks for, compared with the stored ledger. */
+/** Builds the message of an `up` for `pulumi stack history`, by comparing the configuration with the stored ledger. */
 import { z } from "zod";
 import {
   type Ledger,
@@ -13,7 +13,7 @@ import { addressesOfInput } from "../providers/engine/model/inputs.ts";
 import { type Settings, checkSettings } from "../providers/formats/settings.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
 
-/** The JSON that a pulumi command prints. */
+/** Runs a pulumi command and returns its parsed JSON output. */
 export type PulumiQuestion = (...words: readonly string[]) => Promise<unknown>;
 
 const configSchema = z.record(
@@ -29,8 +29,8 @@ const stateSchema = z.object({
 });
 
 /**
- * @param config the words that choose the configuration's file
- * @throws Error where the state or the configuration cannot be read
+ * @param config the arguments that select the configuration file
+ * @throws Error if the state or the configuration cannot be read
  */
 export async function historyMessage(ask: PulumiQuestion, config: readonly string[]): Promise<string> {
   const [state, configured] = await Promise.all([ask("stack", "export"), ask("config", "--json", ...config)]);
@@ -38,7 +38,7 @@ export async function historyMessage(ask: PulumiQuestion, config: readonly strin
   return describeRequests(first, last, listsIn(configured));
 }
 
-/** Only the keys that decide about hosts. The others may be secrets, which pulumi does not print. */
+/** Reads only the keys that determine the hosts. Other keys may be secrets, which pulumi does not print. */
 function listsIn(configured: unknown): Settings {
   const all = configSchema.parse(configured);
   const lists = ["masters", "nodes", "etcd", "acknowledge"].map((key) => [
@@ -87,8 +87,8 @@ const phrases: Readonly<Record<RequestedOperation["kind"], (names: readonly stri
 };
 
 /**
- * @param first Preflight's ledger
- * @param last that of the last resource, which has only the operations that a run has taken to their end
+ * @param first the ledger of Preflight, which is the first resource
+ * @param last the ledger of the last resource, which has only the operations that a run has completed
  */
 export function describeRequests(first: Ledger | undefined, last: Ledger | undefined, settings: Settings): string {
   const count = Object.keys(settings.masters).length;

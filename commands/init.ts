@@ -1,4 +1,4 @@
-/** `init`: writes a project for the cluster of an Ansible inventory, after asking its hosts. Overwrites nothing. */
+/** The `init` command creates a project from an Ansible inventory and its hosts. It never overwrites a file. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -49,19 +49,19 @@ export async function initCommand(words: readonly string[]): Promise<number> {
   write("index.js", programText);
   write(".gitignore", ignoreText);
   await makeStack(options.stack);
-  // what pulumi has written there is the salt of the stack's secrets
+  // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
   writeFileSync(config, `${salt}${configText(setup)}`);
   console.log(`${config}: written; read it, then: npx openshift-masters preview`);
   return 0;
 }
 
-/** Pulumi knows already where states lie. */
+/** Checks whether pulumi already has a state backend, from the environment or from `pulumi login`. */
 const hasBackend = (): boolean =>
   (process.env["PULUMI_BACKEND_URL"] ?? "") !== "" ||
   existsSync(join(process.env["PULUMI_HOME"] ?? join(homedir(), ".pulumi"), "credentials.json"));
 
-/** @throws Refusal when pulumi does not make it */
+/** @throws Refusal if pulumi fails to create the stack */
 async function makeStack(name: string): Promise<void> {
   const { program, env } = await pulumiProgram();
   const { status } = spawnSync(program, ["stack", "select", "--create", name], { stdio: "inherit", env });

@@ -1,4 +1,4 @@
-/** `lock show | clear`: shows who holds the lock on each master, and clears it if its owner is proved gone. */
+/** `lock show` reports who holds the lock on each master. `lock clear` frees it if its owner is certainly gone. */
 import { parseArgs } from "node:util";
 import { ownLogInOf } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
@@ -38,7 +38,7 @@ export async function lockCommand(words: readonly string[]): Promise<number> {
   }
 }
 
-/** The lines for one host; `good`: the command succeeded there. */
+/** The output for one host. `good` is true if the command succeeded on that host. */
 interface LockReport {
   readonly good: boolean;
   readonly lines: readonly string[];

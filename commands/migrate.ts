@@ -1,4 +1,4 @@
-/** `migrate`: makes the state of a checkout's stack load the installed package instead. */
+/** The `migrate` command rewrites a state that was created from a checkout, so that it loads the installed package. */
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
 import { ownCommand } from "../providers/formats/text/own-command.ts";
@@ -7,7 +7,7 @@ import { askPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
 import { stackWords, takeOption } from "./pulumi-words.ts";
 
-/** The exported state in which every resource of ours loads the package; all else is as it was. */
+/** Points each of our resources in an exported state at the package, and leaves everything else unchanged. */
 export function migratedState(text: string): { text: string; changed: number } {
   const state = JSON.parse(text) as { deployment?: { resources?: Record<string, unknown>[] } };
   let changed = 0;

@@ -1,4 +1,4 @@
-/** `plan`: what a preview shows, as a document. */
+/** The `plan` command runs a preview and renders it as a document. */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -48,7 +48,7 @@ export const planOptions = (words: readonly string[]): PlanOptions =>
 export async function planCommand(words: readonly string[]): Promise<number> {
   const { form, output, stack, configFile } = planOptions(words);
   requireWritable(output);
-  // The preview runs in the project's folder; the document shows the path as it was typed.
+  // The preview needs an absolute path, as it runs in the project's folder. The document shows the path as typed.
   const previewed = stackArguments(stack, pathOption(configFile));
   const shown = stackArguments(stack, configFile);
   printOrWrite(form === "schema" ? planSchemaText() : planText(await previewPlan(previewed), form, shown), output);
@@ -68,7 +68,7 @@ function planText(plan: PlanDocument, form: "html" | "markdown" | "json", stack:
   return form === "html" ? planHtml(plan, command) : planMarkdown(plan, command);
 }
 
-/** The plan of a preview. @throws Refusal with what stands against it */
+/** Runs a preview and returns its plan. If the preview fails, throws a Refusal with its output. */
 const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
   withPlanFile(async (path) => {
     const { program, env } = await pulumiProgram();

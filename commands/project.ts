@@ -7,7 +7,7 @@ import { errorCode } from "../providers/remote/host/errors.ts";
 
 let isFolderNamed = false;
 
-/** Applies `--cwd`. @throws Refusal when the folder cannot be entered */
+/** Applies `--cwd`. Throws a Refusal if the folder cannot be entered. */
 export function enterFolder(folder: string): void {
   try {
     process.chdir(folder);
@@ -17,14 +17,14 @@ export function enterFolder(folder: string): void {
   isFolderNamed = true;
 }
 
-/** Where pulumi is started. A checkout is its own project, unless `--cwd` names another. */
+/** Returns the folder in which pulumi starts. A checkout is its own project, unless `--cwd` selects another. */
 export const workingFolder = (): string => (isCheckout && !isFolderNamed ? programRoot : process.cwd());
 
-/** The names are tried in pulumi's order. */
+/** Tries the file extensions in the same order as pulumi. */
 export const projectFileIn = (folder: string): string | undefined =>
   ["json", "yaml", "yml"].map((ending) => join(folder, `Pulumi.${ending}`)).find((path) => existsSync(path));
 
-/** The nearest folder with a project file, as pulumi finds it; without one, the working folder. */
+/** Searches upwards for a folder with a project file, as pulumi does. Falls back to the working folder. */
 export function projectFolder(): string {
   for (let folder = workingFolder(); ; folder = dirname(folder)) {
     if (projectFileIn(folder) !== undefined) return folder;

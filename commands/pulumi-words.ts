@@ -1,14 +1,14 @@
-/** What `npm run pulumi` adds to the words of its user, so that the screen and the history can be read. */
+/** Parses pulumi's command line, and adds the options that keep its output and history readable. */
 
 const updateVerbs = ["up", "update", "preview", "pre", "refresh", "destroy"];
-/** Options whose value is a word of its own. */
+/** Matches the options that take their value as a separate argument. */
 const optionsWithValue =
   /^(?:-[CsmcpQ]|--(?:cwd|stack|message|config|config-file|parallel|color|plan|save-plan|secrets-provider|target|exclude|exec-kind))$/;
 
 export const verbAt = (words: readonly string[]): number =>
   words.findIndex((word, at) => !word.startsWith("-") && !optionsWithValue.test(words[at - 1] ?? ""));
 
-/** Without the options in front of the command. */
+/** Drops the options that precede the command. */
 export const fromVerb = (words: readonly string[]): string[] => words.slice(Math.max(0, verbAt(words)));
 
 const hasOption = (words: readonly string[], ...names: readonly string[]): boolean =>
@@ -16,13 +16,13 @@ const hasOption = (words: readonly string[], ...names: readonly string[]): boole
 
 export const wantsHelp = (words: readonly string[]): boolean => hasOption(words, "--help", "-h");
 
-/** Does this command write a line into the stack's history that has no message of its own yet? */
+/** Checks whether the command adds an entry to the stack's history, and the user gave no message for it. */
 export const wantsMessage = (words: readonly string[]): boolean =>
   ["up", "update"].includes(words[verbAt(words)] ?? "") && !hasOption(words, "-m", "--message");
 
 /**
- * Takes an option out of the words, in any of pulumi's spellings: `--stack a`, `--stack=a`, `-s a`, `-sa` and `-s=a`.
- * The last one counts.
+ * Removes an option from the arguments, in any of pulumi's spellings: `--stack a`, `--stack=a`, `-s a`, `-sa` and
+ * `-s=a`. If the option is repeated, the last value wins.
  */
 export function takeOption(
   words: readonly string[],
@@ -41,7 +41,7 @@ export function takeOption(
   return { value, rest };
 }
 
-/** The stack that is named, as words for another command. */
+/** Returns the `--stack` option from these arguments, to pass on to another command. */
 export function stackWords(words: readonly string[]): string[] {
   const { value } = takeOption(words, "--stack", "-s");
   return value === undefined ? [] : ["--stack", value];
@@ -51,7 +51,7 @@ export function stackWords(words: readonly string[]): string[] {
 const runsProgram = (words: readonly string[], verb: string): string[] =>
   verb === "refresh" && !hasOption(words, "--run-program") ? ["--run-program"] : [];
 
-/** Hides the stack's outputs, which would push the last page off the screen. The user's own options win. */
+/** Adds our defaults before the user's options. They hide the outputs, which would scroll the summary off screen. */
 export function readableWords(words: readonly string[], message?: string): string[] {
   const at = verbAt(words);
   const verb = words[at] ?? "";

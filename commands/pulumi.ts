@@ -1,4 +1,4 @@
-// `npm run pulumi -- <args>`: the engine on the user's own stack, wherever it came from.
+// Implements `npm run pulumi -- <args>`, which runs the Pulumi engine on the user's own stack.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
@@ -8,12 +8,12 @@ import { type CommandName, helpOf, helpOfPulumi, withManualLine } from "./help.t
 import { workingFolder } from "./project.ts";
 import { fromVerb, readableWords, stackWords, wantsHelp, wantsMessage } from "./pulumi-words.ts";
 
-/** Replaces this process by pulumi; where that is not possible, runs it and returns its exit status. */
+/** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(words: readonly string[]): Promise<number> {
   const about = words[0] === "help" ? words.slice(1) : wantsHelp(words) ? words : [];
   const explained = explainedCommand(about);
   if (explained !== undefined) {
-    // ours comes last: pulumi's own help is longer than a screen
+    // Our help comes last, because pulumi's own help is longer than a screen.
     const code = await runInProject(words, {});
     process.stdout.write(`\n${helpOf(explained)}`);
     return code;
@@ -26,19 +26,19 @@ export async function pulumiCommand(words: readonly string[]): Promise<number> {
     });
   const { program, env } = await pulumiProgram();
   const all = await preparedWords(words);
-  // becoming pulumi, instead of starting it, leaves the terminal, the signals and the exit code to it alone
+  // With `execve`, pulumi itself handles the terminal, the signals and the exit code.
   return process.execve === undefined
     ? spawnPulumi(program, all, env)
     : process.execve(program, ["pulumi", ...all], env);
 }
 
-/** The command of pulumi that these words name, if we have a help of our own for it. */
+/** Returns the pulumi command in these arguments, if we have our own help text for it. */
 function explainedCommand(words: readonly string[]): CommandName | undefined {
   const typed = `${fromVerb(words).join(" ")} `;
   return (Object.keys(helpOfPulumi) as CommandName[]).find((name) => typed.startsWith(`${name} `));
 }
 
-/** In the working folder, with what makes screen and history readable. */
+/** Changes to the working folder, and returns the arguments with our default options and history message. */
 async function preparedWords(words: readonly string[]): Promise<string[]> {
   process.chdir(workingFolder());
   return readableWords(words, wantsMessage(words) ? await messageOfRun(words) : undefined);
@@ -49,7 +49,7 @@ async function runInProject(words: readonly string[], more: Readonly<Record<stri
   return spawnPulumi(program, await preparedWords(words), { ...env, ...more });
 }
 
-/** Runs pulumi as a child. A terminal signals both processes itself, so its signals are not passed on. */
+/** Runs pulumi as a child. A terminal sends its signals to both processes, so those are not forwarded. */
 function spawnPulumi(program: string, words: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   const child = spawn(program, words, { stdio: "inherit", env });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const)
@@ -64,7 +64,7 @@ function spawnPulumi(program: string, words: readonly string[], env: NodeJS.Proc
 
 if (process.argv[1] === join(import.meta.dirname, "pulumi.ts")) await main(() => pulumiCommand(process.argv.slice(2)));
 
-/** Undefined where the stack cannot be told: pulumi itself says so. */
+/** Returns undefined if the stack cannot be read. Pulumi then reports the error itself. */
 async function messageOfRun(words: readonly string[]): Promise<string | undefined> {
   const ask = async (...more: readonly string[]): Promise<unknown> =>
     JSON.parse(await askPulumi([...more, ...stackWords(words)]));

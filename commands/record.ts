@@ -1,4 +1,4 @@
-/** `record [<run>]`: lists the runs that changed something, or the steps and commands of one of them. */
+/** The `record` command lists the runs that changed something, or the steps and commands of one run. */
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
@@ -34,7 +34,7 @@ import {
 import { type StackOptions, openStack, passphraseVariable } from "./stack-settings.ts";
 import { transcriptLines } from "./transcript-file.ts";
 
-/** Runs that are listed, and lines that are printed of one, without --all. */
+/** The limits on listed runs, and on the lines printed for one run. `--all` lifts both. */
 const mostRuns = 50;
 const mostLines = 2000;
 
@@ -42,10 +42,10 @@ interface RecordOptions extends StackOptions {
   readonly run: string | undefined;
   readonly commands: boolean;
   readonly all: boolean;
-  /** One run as a page for an auditor; without a name the newest that did more than a backup. */
+  /** Renders one run as an HTML page for an auditor. The default is the newest run that was not just a backup. */
   readonly html: boolean;
   readonly output: string | undefined;
-  /** The hosts' journals are asked too. */
+  /** Whether to query the hosts' journals too. */
   readonly journals: boolean;
   readonly archive: string | undefined;
 }
@@ -62,18 +62,18 @@ export const recordOptions = (words: readonly string[]): RecordOptions =>
     return { run: positionals[0], commands, all, html, journals, ...paths, ...stackOptionsOf(values) };
   });
 
-/** Where the transcript is; and the stack's settings, where they are needed. */
+/** Returns the folder that contains the transcript, and the stack's settings if they are needed. */
 async function archiveAndSettings(
   options: RecordOptions,
 ): Promise<{ archive: string; settings: Settings | undefined }> {
   if (options.archive !== undefined && !options.journals) return { archive: options.archive, settings: undefined };
-  // the passphrase is for logging in
+  // The passphrase is only needed to log in to the hosts.
   const environment = options.journals ? process.env : { [passphraseVariable]: "none" };
   const settings = await openStack(options, environment);
   return { archive: options.archive ?? resolve(expandHome(settings.backup.archive)), settings };
 }
 
-/** The run's process exists, and is not a later one with the same pid. */
+/** Checks that the run's process still exists, and is not a later process that reuses its pid. */
 function isRunAlive({ begin }: RunSummary): boolean {
   if (begin?.machine !== hostname()) return false;
   const since = statSync(`/proc/${begin.pid}`, { throwIfNoEntry: false })?.ctimeMs;
@@ -124,7 +124,6 @@ const bothOf = (first: Iterable<string>, second: Iterable<string>): Iterable<str
   },
 });
 
-/** A run as a page for an auditor. */
 function writeRunPage(sources: RecordSources, run: RunSummary | undefined, output: string | undefined): number {
   if (run === undefined) throw new Refusal("usage", "there is no run in the record");
   const evidence = evidenceOf(sources, run, isRunAlive);
@@ -140,7 +139,7 @@ function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string
   return [...(more === 0 ? [] : [`${more} earlier runs (--all shows them)`]), ...runTable(newest, isRunAlive)];
 }
 
-/** The newest run whose id begins with the name; or else whose date and id do, as in the names of its backups. */
+/** Finds the newest run by a prefix of its id, or else of `<date>-<id>` as used in the names of backups. */
 const findRun = (runs: readonly RunSummary[], name: string): RunSummary | undefined =>
   runs.findLast(({ run }) => run.startsWith(name)) ?? runs.findLast(({ dated }) => dated.startsWith(name));
 

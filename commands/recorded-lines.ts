@@ -1,4 +1,4 @@
-/** The lines of the record: those of this machine, and those that the hosts' journals have. */
+/** Reads the audit record's lines from the hosts' journals, and verifies the local transcript against them. */
 import { addressesOf } from "../providers/formats/roles.ts";
 import { type Settings, declaredHosts, ownLogInOf } from "../providers/formats/settings.ts";
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
@@ -9,23 +9,22 @@ import { readJournalScript } from "../providers/remote/record/journal-script.ts"
 import { type RecordedRun, type RunSummary, parseRecordLines, readRecord } from "../providers/remote/record/read.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 
-/** Bytes that are read of each journal: the newest. */
+/** Only this many of the newest bytes are read from each journal. */
 const mostOfJournal = 4 * 2 ** 20;
 
-/** Hosts that are asked at the same time. */
+/** The number of hosts that are queried concurrently. */
 const atOnce = 20;
 
-/** The most differences that are listed. */
 const mostDifferences = 10;
 
 export interface JournalLines {
-  /** Host → its lines. */
+  /** The journal lines of each host. */
   readonly lines: Readonly<Record<string, readonly string[]>>;
-  /** Hosts that could not be asked, and why. */
+  /** The hosts that could not be queried, each with the reason. */
   readonly silent: Readonly<Record<string, string>>;
 }
 
-/** Asks all declared hosts for the lines of runs whose id begins so. */
+/** Queries all declared hosts for the lines of the runs whose id starts with `run`. */
 export async function readJournals(settings: Settings, run: string): Promise<JournalLines> {
   const connections = new Connections(settings.ssh);
   const lines: Record<string, readonly string[]> = {};
@@ -47,7 +46,7 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
   return { lines, silent };
 }
 
-/** The lines of these runs, with those that name one of them and are not whole. */
+/** Returns the lines of these runs, including truncated lines that contain the id of one of them. */
 export function linesOfRuns(lines: Iterable<string>, runs: readonly RunSummary[]): string[] {
   const [ids, datedIds] = [new Set(runs.map(({ run }) => run)), new Set(runs.map(({ dated }) => dated))];
   const own: string[] = [];
@@ -57,13 +56,13 @@ export function linesOfRuns(lines: Iterable<string>, runs: readonly RunSummary[]
   return own;
 }
 
-/** A run with every step and command. */
+/** Expands a run's summary with all its steps and commands. */
 export const withDetails = (summary: RunSummary, lines: readonly string[]): RecordedRun => ({
   ...(readRecord(linesOfRuns(lines, [summary])).runs[0] as RecordedRun),
   ...summary,
 });
 
-/** Runs that only the journals have, with their lines; a line begins with its time, so sorting orders them. */
+/** Returns the runs that only the journals have. Each line starts with its time, so sorting puts them in order. */
 export function runsOnlyInJournals(
   known: readonly RunSummary[],
   journals: JournalLines,
@@ -76,15 +75,15 @@ export function runsOnlyInJournals(
   return { runs, lines: linesOfRuns(all, runs) };
 }
 
-/** Whether the record is as it was written, in words; `good`: nothing speaks against it. */
+/** The result of checking the record for tampering. `good` is true if no sign of it was found. */
 export interface RecordProof {
   readonly good: boolean;
-  /** Its runs have seals: those of 0.1.0 have none. */
+  /** Whether all runs have seals (a hash chain over their lines). Runs of version 0.1.0 have none. */
   readonly sealed: boolean;
   readonly lines: readonly string[];
 }
 
-/** @param lines of the transcript @param journals when they were asked */
+/** Checks the seals of the transcript's `lines`, and compares the lines with the journals if those were queried. */
 export function proveRecord(lines: Iterable<string>, journals?: JournalLines): RecordProof {
   const { broken, unsealed, sealed } = checkSeals(lines);
   const { same, others } =

@@ -1,4 +1,4 @@
-/** `report`: what is left to do for the retired hosts. It checks the hosts again, and changes nothing. */
+/** The read-only `report` command checks the retired hosts again, and lists the follow-up actions that remain. */
 import { parseArgs } from "node:util";
 import { z } from "zod";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
@@ -32,7 +32,7 @@ import { reportHtml, reportText } from "./documents/report-page.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 interface ReportOptions extends StackOptions {
-  /** Empty for all retired hosts. */
+  /** The hosts to report on. Empty means all retired hosts. */
   readonly hosts: readonly string[];
   readonly form: DocumentForm;
   readonly output: string | undefined;
@@ -63,7 +63,7 @@ export async function reportCommand(words: readonly string[]): Promise<number> {
 }
 
 async function exportState(stack: string): Promise<string> {
-  // without a name, pulumi would export the selected stack
+  // Without a name, pulumi would export the selected stack.
   if (stack === "") throw new Refusal("usage", "the retired hosts are listed in the stack's state: add --stack");
   return askPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
     throw new Refusal("usage", `could not read the state of the stack ${stack}: ${messageOf(error)}`);
@@ -88,7 +88,7 @@ export function retirementsInState(text: string): StoredRetirements {
   };
 }
 
-/** @param wanted names, with or without their domain; empty for all retired hosts */
+/** @param wanted host names, with or without their domain; empty means all retired hosts */
 export async function checkRetiredHosts(
   session: Session,
   stored: StoredRetirements,
@@ -103,7 +103,7 @@ export async function checkRetiredHosts(
   }
   const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => isMeant(word, name)));
   const facts = await collectFollowUp(session, stored, names);
-  // the ledger drops a retired node when `retireNodes` is turned off
+  // The ledger drops a retired node when `retireNodes` is turned off.
   const declared = declaredHosts(session.settings);
   const forgotten = Object.keys(stored.reports).filter((name) => !retired.includes(name) && !(name in declared));
   const report = followUpReport(facts, session.settings, new Date(session.driver.clock.now()));

@@ -1,4 +1,4 @@
-/** `restore`: puts a master's files back from a backup. It lists them first, and asks on a terminal. */
+/** The `restore` command restores a master's files from a backup. It lists them first, and prompts on a terminal. */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -52,7 +52,7 @@ export const restoreOptions = (words: readonly string[]): RestoreOptions =>
       ...{ list: flagOption, yes: flagOption, "skip-links": flagOption, "other-machine": flagOption },
       files: { type: "string", multiple: true, default: [] as string[] },
     } as const;
-    // `--files a b c`: what follows it without a dash belongs to it
+    // In `--files a b c`, the positional arguments belong to `--files`.
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
     if (positionals.length > 0 && values.files.length === 0) throw new Error(`what is ${positionals[0] ?? ""}?`);
     const { host, address, sha256 } = values;
@@ -129,11 +129,11 @@ async function restoreOnHost(
   return 0;
 }
 
-/** `YYYYMMDD-HHMMSS-xxxxxx`. */
+/** Returns an id of the form `YYYYMMDD-HHMMSS-xxxxxx`. */
 const newRunId = (): string =>
   `${new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}-${randomBytes(3).toString("hex")}`;
 
-/** @throws Refusal when the host is not, or cannot be shown to be, the machine that was backed up */
+/** @throws Refusal unless the host's machine id matches the backup, or `--other-machine` was given */
 function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId: string, otherMachine: boolean): void {
   if (otherMachine || (machineId !== "" && machineId === backup.machineId)) return;
   const from =

@@ -9,25 +9,25 @@ import { projectFileIn } from "./project.ts";
 import { isYamlMapping, readYamlMapping } from "./yaml-file.ts";
 
 export interface StackChoice {
-  /** Name of the stack. */
+  /** The stack's name. */
   readonly stack?: string | undefined;
-  /** Or its file. */
+  /** The stack's configuration file, as an alternative to its name. */
   readonly configFile?: string | undefined;
 }
 
 export interface PulumiProject {
   readonly name: string;
-  /** The folder of the stacks' files. */
+  /** The folder that contains the stack configuration files. */
   readonly stackFolder: string;
-  /** Their ending, with the dot: that of the project's file. */
+  /** The extension of those files, including the dot. It is the same as that of the project file. */
   readonly ending: string;
   /** Values for the keys that a stack does not set. */
   readonly defaults: Readonly<Record<string, unknown>>;
-  /** The stack that a checkout brings along. It is chosen only if there is no other. */
+  /** The example stack that comes with a checkout. It is chosen only if no other stack exists. */
   readonly exampleStack: string | undefined;
 }
 
-/** @throws Refusal when the project's file cannot be read */
+/** @throws Refusal if the project file cannot be read */
 export function readProject(folder: string): PulumiProject {
   const file = projectFileIn(folder);
   const { name, stackConfigDir, config } = file === undefined ? {} : readYamlMapping(file);
@@ -42,13 +42,13 @@ export function readProject(folder: string): PulumiProject {
   };
 }
 
-/** Undefined for a file that is not named as a stack's. */
+/** Returns undefined if the file is not named `Pulumi.<stack>.yaml`, `.yml` or `.json`. */
 const stackNameOf = (file: string): string | undefined => /^Pulumi\.(.+)\.(?:ya?ml|json)$/.exec(basename(file))?.[1];
 
 /**
- * The stack of the options, else that of `PULUMI_STACK`, else the only one. `pulumi stack select` is ignored: a cron job
- * would follow whoever selected last.
- * @throws Refusal when it is not clear which
+ * Chooses the stack from the options, then from `PULUMI_STACK`, and otherwise takes the only stack. `pulumi stack
+ * select` is ignored, because a cron job would then act on the stack that someone selected last.
+ * @throws Refusal if the stack is ambiguous or does not exist
  */
 export function chooseStack(
   project: PulumiProject,
@@ -87,7 +87,7 @@ function onlyStack({ stackFolder, ending, exampleStack }: PulumiProject): string
   return stack;
 }
 
-/** The keys as the program would see them: with their namespace, and with the project's defaults. @throws Refusal */
+/** Returns the configuration as the program would see it, with namespaced keys and the project's defaults. */
 export function readStackConfig(
   file: string,
   { name, defaults }: Pick<PulumiProject, "name" | "defaults"> = { name: "openshift-masters", defaults: {} },

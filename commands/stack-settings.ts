@@ -1,4 +1,4 @@
-/** The stack's configuration for commands that run without the engine, checked as the program checks it. */
+/** Loads and validates a stack's settings for commands that run without the engine. */
 import { filterKeys, mapValues } from "../providers/formats/collections.ts";
 import {
   type Settings,
@@ -15,14 +15,15 @@ import { type StackChoice, chooseStack, readProject, readStackConfig } from "./s
 import { isYamlMapping } from "./yaml-file.ts";
 
 export interface StackOptions extends StackChoice {
-  /** The stack is not named on stderr. */
+  /** Whether to omit the line on stderr that shows the chosen stack. */
   readonly quiet: boolean;
 }
 
 /**
- * Checks it. A passphrase of the key is a secret that only the engine can open: it is taken from the environment
- * instead. So are the values for the commands of a load balancer; nothing here runs those, and they are left out.
- * @throws Refusal with one line for each thing that is wrong
+ * Validates the configuration. Only the engine can decrypt secrets, so the SSH key's passphrase is taken from the
+ * environment instead. The `environment` of a `command` load balancer is dropped, because nothing here runs its
+ * commands.
+ * @throws Refusal with one line for each problem
  */
 export function settingsFromConfig(
   config: Readonly<Record<string, unknown>>,
@@ -31,7 +32,7 @@ export function settingsFromConfig(
   const raw = Object.fromEntries(
     settingKeys.map((key) => {
       const value = config[`openshift-masters:${key}`];
-      // where pulumi has written the file, a scalar is in quotes
+      // Pulumi quotes scalars when it writes the file, so strings have to be parsed.
       return [key, typeof value === "string" ? configuredValue(value) : value];
     }),
   );
@@ -61,10 +62,9 @@ function withoutEnvironments(loadBalancers: unknown): unknown {
 }
 
 /**
- * Chooses the stack, names it on stderr, and changes to the project's folder, against which its relative paths are
- * resolved. Resolve the paths of the command line before this.
- * @returns the settings in the stack's file; if a program sets them itself, those in the state
- * @throws Refusal
+ * Chooses the stack, prints its name on stderr, and changes to the project's folder, which is the base of the relative
+ * paths in the settings. Resolve paths from the command line before calling this. May throw a Refusal.
+ * @returns the settings in the stack's file, or those in the state if a program sets them itself
  */
 export async function openStack(options: StackOptions, environment = process.env): Promise<Settings> {
   const folder = projectFolder();
@@ -73,7 +73,7 @@ export async function openStack(options: StackOptions, environment = process.env
   if (!options.quiet) console.error(escapeControls(name === "" ? `Stack: ${file}` : `Stack: ${name} (${file})`));
   const config = readStackConfig(file, project);
   process.chdir(folder);
-  // The record takes the names from there, as it does under the engine.
+  // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
   if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
   const refusal = (why: string): Refusal => new Refusal("settings", `${file} has no openshift-masters:masters, ${why}`);
@@ -88,7 +88,7 @@ export async function openStack(options: StackOptions, environment = process.env
   return settings;
 }
 
-/** What the program gave at the last `up`; undefined where it gave nothing. */
+/** Returns the settings that the program passed at the last `up`, or undefined if it passed none. */
 export function settingsInState(text: string): Settings | undefined {
   const { deployment } = JSON.parse(text) as {
     deployment?: { resources?: { urn: string; inputs?: Record<string, unknown> }[] };
@@ -98,7 +98,7 @@ export function settingsInState(text: string): Settings | undefined {
   return settingsFrom((key) => {
     const value = given.inputs?.[`openshift-masters:${key}`];
     if (typeof value === "string") return value;
-    // a secret, opened: JSON in JSON
+    // A decrypted secret holds its value as a JSON string.
     const { plaintext } = (value ?? {}) as { plaintext?: string };
     return plaintext === undefined ? undefined : (JSON.parse(plaintext) as string);
   });

@@ -1,9 +1,9 @@
-/** Reads the transcript line by line: after years of nightly backups it has hundreds of megabytes. */
+/** Reads the transcript line by line, because years of nightly backups make it hundreds of megabytes long. */
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
-/** Bytes. A longer line is none of ours, and is returned in pieces of this size. */
+/** This program never writes a longer line. If there is one, it is returned in pieces of this size. */
 const longestRecordLine = 2 ** 20;
 
 const unreadableRecord = (path: string, why: string): Refusal =>
@@ -13,8 +13,8 @@ const unreadableRecord = (path: string, why: string): Refusal =>
   );
 
 /**
- * The lines that the file has now; each iteration reads them again. Undefined if there is no file.
- * @throws Refusal when it cannot be read
+ * Returns the lines that the file has now, or undefined if it does not exist. Each iteration reads the file again.
+ * @throws Refusal if the file cannot be read
  */
 export function transcriptLines(path: string): Iterable<string> | undefined {
   let stats;
@@ -39,7 +39,7 @@ function* readLines(path: string, size: number): Generator<string> {
       if (chunk.length === 0) return;
       let start = 0;
       for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10, start)) {
-        // A copy that went through Windows has a carriage return there, which is not part of what was sealed.
+        // A copy made on Windows may end its lines with a carriage return, which the seal does not cover.
         yield chunk.toString("utf8", start, chunk[end - 1] === 13 ? end - 1 : end).replace(/^\uFEFF/, "");
         start = end + 1;
       }

@@ -1,16 +1,16 @@
-/** Reads a file of Pulumi's configuration. No error quotes its content, which may be a secret. */
+/** Reads a Pulumi configuration file. Errors never quote its content, which may include secrets. */
 import { readFileSync, statSync } from "node:fs";
 import { LineCounter, parseDocument } from "yaml";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
-/** Bytes; a stack with a thousand nodes has 100 KiB. */
+/** For comparison, a stack with a thousand nodes takes 100 KiB. */
 const largestConfiguration = 4 * 2 ** 20;
 
 export const isYamlMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-/** An empty file is an empty mapping. @throws Refusal with the file and the line */
+/** Treats an empty file as an empty mapping. A syntax error throws a Refusal with the file and line. */
 export function readYamlMapping(file: string): Record<string, unknown> {
   const lineCounter = new LineCounter();
   const options = { lineCounter, merge: true, prettyErrors: false, logLevel: "error" } as const;

@@ -1,4 +1,4 @@
-/** What the doctor found, for people: on a terminal, and as a page of one file. */
+/** Renders the result of `doctor` as text for a terminal, and as a self-contained HTML page. */
 import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
@@ -58,7 +58,7 @@ function ageOf(made: string, at: string | undefined): string {
   return days <= 0 ? "today" : `${pluralize(days, "day")} old`;
 }
 
-/** When a backup was last booted, and what went wrong since. */
+/** Describes the last successful drill (a test boot of a backup), and any failures since then. */
 function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed, notTried, damaged } = drills;
@@ -75,7 +75,7 @@ function drillLines({ made, drills }: Diagnosis): string[] {
   ];
 }
 
-/** Each text once, below the masters that it applies to, in the order in which the texts first occur. */
+/** Groups the lines by the masters that they apply to. Each line appears once, in order of first occurrence. */
 function byMasters(
   masters: readonly RetirementAnswer[],
   of: (answer: RetirementAnswer) => readonly string[],
@@ -93,7 +93,7 @@ function byMasters(
 interface PageSection {
   readonly title: string;
   readonly lines: readonly string[];
-  /** To be pasted as they are. */
+  /** True if the lines must not be wrapped or bulleted, because the user pastes them. */
   readonly verbatim?: true;
 }
 

@@ -1,4 +1,4 @@
-/** How a cluster stands, and which of its masters could be retired now. */
+/** The result of `doctor`: the state of each master, and whether it could be retired now. */
 import { z } from "zod";
 import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-drills.ts";
 import { isServerUp, switchableLines } from "../../providers/cluster/haproxy/server-state.ts";
@@ -72,17 +72,17 @@ export type Diagnosis = z.infer<typeof diagnosisSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
 
-/** The change that leaves the configuration as it is. */
+/** Returns a Change in which no host is added or removed. */
 export const noChangeOf = (settings: Settings): Change => changeOf(emptyLedger, changeBasis(settings));
 
-/** The change that retires one master of the configuration. */
+/** Returns the Change that would retire one of the configured masters. */
 export function retirementOf(name: string, settings: Settings): Change {
   const masters = filterKeys(settings.masters, (other) => other !== name);
   const leaving = filterKeys(addressesOf(settings.masters), (other) => other === name);
   return changeOf(withRetirements(emptyLedger, leaving), changeBasis({ ...settings, masters }));
 }
 
-/** Could this master be retired? It is judged again with its risks accepted: what is left has to be mended. */
+/** Checks whether this master could be retired. Refusals that remain after accepting all risks need a repair. */
 export function answerFor(
   name: string,
   world: World,
@@ -93,8 +93,8 @@ export function answerFor(
   const judged = runPreflightChecks(world, change, before);
   const against = [...judged.refusals, ...judged.passing];
   const { acknowledge } = change.settings;
-  // no risk is suggested for an unreachable host, which may still be running, for a member that is down and needs
-  // repair, or for a check that could not be made
+  // Never suggest accepting the risk of an unreachable host (it may still be running), of a member that is down (it
+  // needs repair), or of a check that could not run.
   const risks = missingRisks(against.filter(({ code }) => !code.endsWith("-unanswered"))).filter(
     (risk) => !/^(?:host-gone|member-down):/.test(risk),
   );
@@ -134,7 +134,7 @@ function retirementSeconds(
   return outlineOf({ world, change, before, parts, notes: [], left: [], secondsOf }).seconds;
 }
 
-/** @param backups the newest complete sets on this machine: host → milliseconds since the epoch */
+/** @param backups the time of each host's newest complete backup on this machine, in ms since the epoch */
 export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
   const members = etcdNow(world, change) ?? [];
   const [allFaults, cordoned] = [findMasterFaults(world, change), cordonedMasters(world, change)];

@@ -1,4 +1,4 @@
-/** What a drill found, for people: on a terminal, and as a page of one file. */
+/** Renders the result of a drill as text for a terminal, and as a self-contained HTML page. */
 import type { BootedSet, DrillReport } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import {
@@ -49,7 +49,7 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
   ];
 }
 
-/** By the day on which they end. */
+/** Lists the certificates, grouped by expiry date. */
 const certificateLines = ({ certificates }: BootedSet, made: string): string[] =>
   [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, some]) => {
     const left = daysBetween(made, some[0].ends);
@@ -58,10 +58,10 @@ const certificateLines = ({ certificates }: BootedSet, made: string): string[] =
     return `${left < 0 ? `ENDED ${day}` : `until ${day}${soon}`}: ${names.join(", ")}`;
   });
 
-/** Packages of which a new machine needs the same release. */
+/** Matches the packages that a replacement machine must have in the same version. */
 const decisivePackage = /^(?:origin|atomic-openshift|etcd|docker|cri-o|containerd|flannel)(?:-node)?[- ]\d/;
 
-/** @param most names that are shown of a list */
+/** Lists what a real restore needs in addition to the backup, with at most `maxNames` names in each list. */
 function lackLines({ lacks: { packages, images, absent, leftOut, others } }: BootedSet, most: number): string[] {
   const decisive = packages.filter((name) => decisivePackage.test(name));
   const listed = (what: string, all: readonly string[]): string[] =>
@@ -107,7 +107,7 @@ export function drillText(report: DrillReport): string {
   return `${[titleOf(report), "", ...facts, ...(details ?? [])].map((line) => escapeControls(line)).join("\n")}\n`;
 }
 
-/** What has to reach cron's mail, since nobody may read the page. */
+/** Returns the problems to print on stderr, so that cron mails them even if the report is never opened. */
 export function drillProblems(report: DrillReport): string {
   if (report.result === "failed") return drillText(report);
   return report.passedOver.length === 0

@@ -1,4 +1,4 @@
-/** The part of a diagnosis that is about drift and certificates: as data, and as lines of text. */
+/** The part of a diagnosis that covers configuration drift and certificates, both as data and as text. */
 import { z } from "zod";
 import { type CertificateReport, expiryWarningDays } from "../../providers/checks/collect-certificates.ts";
 import {
@@ -72,10 +72,10 @@ export function driftAndCertificates(
   };
 }
 
-/** A cluster may have hundreds of kubelets. */
+/** Truncates a list, because a cluster may have hundreds of kubelets. */
 const limited = (lines: readonly string[]): string[] => firstItems(lines, 20, "`--json` lists all");
 
-/** One line for each certificate, however many files and hosts have it. */
+/** Returns one line for each certificate, even if several files or hosts have it. */
 function expiryLines({ expiringCertificates }: DriftAndCertificates, made: string): string[] {
   const lines = [...groupBy(expiringCertificates, ({ subject, expires }) => subject + expires).values()].map((same) => {
     const [{ subject, expires }] = same;

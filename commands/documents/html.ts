@@ -1,7 +1,7 @@
-/** HTML in which every value is text, and a page of one file: nothing is loaded, nothing runs. */
+/** Builds HTML with all values escaped. The pages are self-contained: they load nothing and run no scripts. */
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 
-/** Made by `html` alone. */
+/** HTML that is already escaped. Create it only with the `html` template tag. */
 export class Markup {
   readonly #text: string;
   constructor(text: string) {
@@ -24,7 +24,7 @@ const entities: Readonly<Record<string, string>> = {
 const escapeHtml = (text: string): string =>
   escapeControls(text, true).replaceAll(/[&<>"']/g, (char) => entities[char] ?? char);
 
-/** Markup as it is written, with its values escaped: html`<p>${text}</p>`. */
+/** A template tag that keeps the literal markup and escapes the values, as in html`<p>${text}</p>`. */
 export const html = (parts: TemplateStringsArray, ...values: readonly MarkupValue[]): Markup =>
   new Markup(parts.reduce((text, part, at) => text + valueMarkup(values[at - 1] ?? "") + part));
 
@@ -33,7 +33,7 @@ const valueMarkup = (value: MarkupValue): string =>
 
 export const emptyMarkup = new Markup("");
 
-/** A heading with its list; nothing without items. */
+/** Renders a heading and a list, or nothing if the list is empty. */
 export function htmlList(title: string, items: readonly string[]): Markup {
   if (items.length === 0) return emptyMarkup;
   return html`<h2>${title}</h2>
@@ -42,7 +42,7 @@ export function htmlList(title: string, items: readonly string[]): Markup {
     </ul> `;
 }
 
-/** @param numbers the heading of a last column that is aligned to the right */
+/** @param numberColumn the heading of an additional last column, which is right-aligned */
 export function htmlTable(columns: readonly string[], rows: readonly Markup[], numbers?: string): Markup {
   const headings = columns.map((column) => html`<th scope="col">${column}</th>`);
   if (numbers !== undefined) headings.push(html`<th scope="col" class="time">${numbers}</th>`);
@@ -74,7 +74,6 @@ ol, ul { margin: .3rem 0; padding-left: 1.6rem } summary { cursor: pointer }
 @media print { body { font-size: 10pt; max-width: none; padding: 0 } details::details-content { block-size: auto; content-visibility: visible } tr, figure { break-inside: avoid } h2, h3 { break-after: avoid } }
 `;
 
-/** A whole document. */
 export const htmlPage = (title: string, body: Markup): string => `<!doctype html>
 <html lang="en">
 <head>
@@ -92,7 +91,7 @@ ${String(body)}
 </html>
 `;
 
-/** Lines of a unified diff; the sign in front says what the colour does. */
+/** Colours the lines of a unified diff. The leading + or - is kept, so colour is not the only indicator. */
 export const diffLines = (diff: string): Markup[] =>
   diff.split("\n").map((line) => {
     const text = `${line}\n`;

@@ -1,10 +1,10 @@
-/** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
+/** Renders a plan as one HTML file for a change board. It suits desktops, phones, printing and screen readers. */
 import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/engine/pages/document.ts";
 import { minuteInUtc, shortNames } from "../../providers/engine/pages/layout.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
-/** @param command does exactly this plan */
+/** @param command the command line that applies exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds, made } = plan;
   const about =
@@ -67,7 +67,7 @@ function stepOf({ host, title, commands, notes, files }: StepDocument): Markup {
 
 const mostNodeBoxes = 12;
 
-/** The cluster before and after: each host a box. */
+/** Draws the cluster before and after the change, with one box for each host. */
 function clusterDrawing({ cluster, title }: PlanDocument): Markup {
   const {
     balancers,
@@ -104,7 +104,7 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
           ${short.get(name) ?? name}<small>${has}${leaves ? ", leaves" : ""}</small>
         </li>`;
       });
-  // the document has only the nodes that leave, so none is drawn afterwards
+  // The plan lists only the leaving nodes, so the "Afterwards" figure shows no nodes.
   const boxed = nodesLeave.length > mostNodeBoxes ? nodesLeave.slice(0, mostNodeBoxes - 1) : nodesLeave;
   const nodeBoxes = [
     ...boxed.map((name) => html`<li class="leaves">${short.get(name) ?? name}<small>node, leaves</small></li>`),

@@ -1,8 +1,8 @@
-/** A plan as Markdown, for a ticket or a merge request. */
+/** Renders a plan as Markdown, for a ticket or a merge request. */
 import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/engine/pages/document.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 
-/** Text that means nothing to Markdown or HTML, on one line. */
+/** Escapes Markdown and HTML syntax, and joins the text into one line. */
 const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/\s+/g, " ")
@@ -11,7 +11,7 @@ const escapeMarkdown = (text: string): string =>
     .replaceAll(/[\\`*_[\]|~]/g, String.raw`\$&`)
     .replace(/^(\d*)([#>+.)-])/, String.raw`$1\$2`);
 
-/** A block that nothing in it can end. */
+/** Returns a code block whose fence is longer than any run of backticks in the text. */
 function fenced(text: string, language: string, indent = ""): string {
   const longest = Math.max(2, ...[...text.matchAll(/`+/g)].map(([ticks]) => ticks.length));
   const fence = "`".repeat(longest + 1);
@@ -21,7 +21,7 @@ function fenced(text: string, language: string, indent = ""): string {
 const list = (title: string, items: readonly string[]): string =>
   items.length === 0 ? "" : `\n## ${title}\n\n${items.map((item) => `- ${escapeMarkdown(item)}\n`).join("")}`;
 
-/** @param command does exactly this plan */
+/** @param command the command line that applies exactly this plan */
 export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds } = plan;
   const warned = warnings.map((warning) => `> **Warning:** ${escapeMarkdown(warning)}\n\n`).join("");

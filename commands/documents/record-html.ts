@@ -1,4 +1,4 @@
-/** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
+/** Renders a run as audit evidence: who ran it and when, the approved plan, steps, backups and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
@@ -6,7 +6,7 @@ import { changesOfRun, whoRan } from "../../providers/remote/record/show.ts";
 import { type RecordProof, unreadInWords } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
-/** A copy that a run has taken, as its manifest tells. */
+/** A backup that a run took, as described by its manifest. */
 export interface RunBackup {
   readonly host: string;
   readonly archive: string;
@@ -19,18 +19,18 @@ export interface RunEvidence {
   readonly runs: readonly [RecordedRun, ...RecordedRun[]];
   readonly isAlive: (run: RecordedRun) => boolean;
   readonly backups: readonly RunBackup[];
-  /** SHA-256 over the lines of these runs in the transcript, and how many they are. */
+  /** The SHA-256 of these runs' lines in the transcript, and the number of those lines. */
   readonly digest: { readonly sha256: string; readonly lines: number };
-  /** Whether these lines are as they were written, in words. */
+  /** The result of checking that these lines have not been altered. */
   readonly proof: RecordProof;
-  /** How many lines of the whole transcript are not ours, or not whole. */
+  /** The number of lines in the whole transcript that are truncated or were not written by this program. */
   readonly unread: number;
 }
 
 const time = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
 const took = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
 const list = (names: readonly string[] = []): string => (names.length === 0 ? "nobody" : names.join(", "));
-/** A journal has a long list as one text. */
+/** Looks for spaces instead of counting items, because a host's journal stores a long list as a single string. */
 const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
 
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -1,4 +1,4 @@
-/** What is left to do for the retired hosts, for people: on a terminal, and as a page of one file. */
+/** Renders the follow-up actions for retired hosts as text for a terminal, and as a self-contained HTML page. */
 import type { FollowUpAction } from "../../providers/checks/follow-up/action.ts";
 import type { FollowUpReport, ReportedHost } from "../../providers/checks/follow-up/report.ts";
 import {
@@ -23,7 +23,7 @@ const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {
   reused: "not checked",
 };
 
-/** The reason why a host is unchecked is among the actions. */
+/** Omits the reason for an unchecked host, because the list of actions already gives it. */
 const statusOf = ({ state, reason }: ReportedHost): string =>
   reason === undefined || state === "unchecked" ? stateInWords[state] : `${stateInWords[state]}: ${reason}`;
 
@@ -42,7 +42,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
         `The stack no longer tracks ${truncatedList(forgotten, 10)}. \`${ownCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
       ];
 
-/** The retired hosts that an action is about, and the hosts on which it is done. */
+/** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */
 function scopeOf({ retired, on }: FollowUpAction, { hosts, actions }: FollowUpReport): string[] {
   const among = [...new Set([...hosts.map(({ name }) => name), ...actions.flatMap((action) => action.on)])];
   const isOwnHost = on.length > 0 && on.every((name) => retired.includes(name));
@@ -64,7 +64,7 @@ export function reportText(report: FollowUpReport): string {
     ...indented(action.title, `${at + 1}. `, "   "),
     ...scopeOf(action, report).flatMap((line) => indented(line, "   ", "       ")),
     ...dashedItems(action.details, 3),
-    // commands are never wrapped, so that they can be pasted
+    // Commands are never wrapped, so that they can be pasted.
     ...(action.commands.length === 0 ? [] : ["", ...action.commands.map((command) => `     ${command}`)]),
   ]);
   const lines = [

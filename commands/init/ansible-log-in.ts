@@ -1,4 +1,4 @@
-/** How Ansible logs in to a host, from its variables, and what of that cannot be taken over. */
+/** Reads a host's SSH login from its Ansible variables, and lists the settings that cannot be imported. */
 import { expandAnsiblePath } from "../../providers/cluster/inventory/collect-default.ts";
 import { isUnexpandedPath } from "../../providers/formats/inventory/ansible-cfg.ts";
 import { connectionVariables, passwordVariables } from "../../providers/formats/inventory/variables.ts";
@@ -17,27 +17,27 @@ export interface AnsibleLogIn {
   readonly port?: number;
   readonly become?: boolean;
   readonly privateKeyPath?: string;
-  /** False: without one, whatever ssh's configuration says. */
+  /** False means a direct connection, even if the ssh configuration has a bastion. */
   readonly bastion?: Bastion | false;
 }
 
 export interface AnsibleAccess {
-  /** Where Ansible reaches it: a name, an address, or an alias of ssh's configuration. */
+  /** The target that Ansible connects to: a name, an address, or an alias from the ssh configuration. */
   readonly reached: string;
-  /** `openshift_ip`: its address for the cluster. */
+  /** The value of `openshift_ip`, which is the host's address within the cluster. */
   readonly own: string | undefined;
   readonly logIn: AnsibleLogIn;
-  /** The file of `ssh -F`. */
+  /** The file that is passed to `ssh -F`. */
   readonly sshConfig: string | undefined;
-  /** It may lie behind a proxy that was not understood. */
+  /** True if the host may be behind a proxy whose settings could not be parsed. */
   readonly isWayUnknown: boolean;
-  /** Each with what to do; without values, which may be secrets. */
+  /** The settings that were not imported, each with a fix. Values are omitted, because they may be secrets. */
   readonly notTaken: readonly string[];
 }
 
 type ValueForm = Pick<RegExp, "test">;
 
-/** @param valueOf of a variable: empty where it is not set, undefined where it is encrypted */
+/** @param valueOf returns a variable's value: "" if it is not set, and undefined if it is encrypted */
 export function ansibleAccess(name: string, valueOf: (variable: string) => string | undefined): AnsibleAccess {
   const notTaken: string[] = [];
   const read = (what: keyof typeof connectionVariables, remedy: string, form: ValueForm = /^/): string | undefined => {
@@ -94,7 +94,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
 const intoSshConfig = "write it into ~/.ssh/config, and set ssh.config to true";
 const takenOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
 
-/** An encrypted value may name one too, and so may a template that stands for whole options. */
+/** An encrypted value may also configure a proxy, and so may a template that expands to whole options. */
 const mayNameProxy = (words: string | undefined): boolean =>
   words === undefined || /proxy(?:jump|command)|(?:^|\s)(?:-J|\{[{%])/i.test(words);
 
@@ -108,6 +108,6 @@ function bastionOfArguments({ options }: SshArguments): Bastion | false | undefi
   const [jump, command = ""] = [options.get("proxyjump"), options.get("proxycommand")];
   if ((jump ?? command) === "none") return false;
   if (jump !== undefined) return readJumpHost(jump);
-  // `ssh bastion nc %h %p` is the older spelling of the same way
+  // `ssh bastion nc %h %p` is the older equivalent of `ssh -W %h:%p bastion`.
   return bastionOfProxyCommand(command.replace(/ (["']?)(?:nc|ncat|netcat) %h %p\1$/, " -W %h:%p"));
 }

@@ -1,11 +1,11 @@
-/** The texts of a new project's files. */
+/** Generates the contents of a new project's files. */
 import { homedir } from "node:os";
 import { isAbsolute, relative } from "node:path";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings.ts";
 import type { InventoryGroup } from "./hosts.ts";
 
-/** Pulumi.yaml. @param backend where the state lies, unless pulumi knows that already */
+/** Renders Pulumi.yaml. `backend` is the URL of the state backend, and is omitted if pulumi already has one. */
 export const projectText = (backend?: string): string =>
   `name: openshift-masters # the configuration's keys and the state are found by this name
 description: Retire an OpenShift Container Platform 3.11 master by deleting one line of configuration
@@ -24,26 +24,26 @@ export interface HostLine {
   readonly kind: InventoryGroup;
   readonly name: string;
   readonly address: string;
-  /** Where it differs from the common log-in. */
+  /** The login settings that differ from the common ones. */
   readonly logIn?: HostLogIn;
-  /** What was guessed, and why. */
+  /** A comment that explains why the address is only a guess. */
   readonly guess?: string | undefined;
 }
 
 export interface ProjectSetup {
   readonly inventory: string;
   readonly ssh: SshSettings;
-  /** On keys of `ssh`. */
+  /** Comments to write next to the keys of `ssh`. */
   readonly comments: Readonly<Record<string, string>>;
   readonly hosts: readonly HostLine[];
-  /** What was not taken over. */
+  /** Notes about what could not be imported from the inventory. */
   readonly notes: readonly string[];
 }
 
 const retireNodesHint =
   "  # openshift-masters:retireNodes: true # a deleted line of a node then retires it; otherwise it is only forgotten\n";
 
-/** The stack's configuration. */
+/** Renders Pulumi.<stack>.yaml. */
 export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {
   const group = (key: string, some: readonly HostLine[], indent = "    "): string =>
     some.length === 0
@@ -84,7 +84,7 @@ function yamlFlow(value: unknown): string {
   return `{ ${pairs.join(", ")} }`;
 }
 
-/** A path that also works for colleagues: relative to the project, or to the home. */
+/** Makes a path relative to the project or the home directory if possible, so that it also works for colleagues. */
 export function portablePath(path: string): string {
   const from = (folder: string, as: string): string | undefined => {
     const way = relative(folder, path);
@@ -93,7 +93,7 @@ export function portablePath(path: string): string {
   return from(process.cwd(), ".") ?? from(homedir(), "~") ?? path;
 }
 
-/** Quoted where YAML could take it for anything but a text. */
+/** Quotes the text if YAML could parse it as anything other than a string. */
 const yamlScalar = (text: string): string =>
   !/^(?:y|n|yes|no|on|off|true|false|null|~)$/i.test(text) &&
   /^(?:[A-Za-z~/]|\.\.?\/)[\w./~-]*$|^(?:\d+\.){3}\d+$/.test(text)

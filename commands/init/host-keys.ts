@@ -1,4 +1,4 @@
-/** The keys of hosts and bastions: those that are known already, and those that a person confirms by fingerprint. */
+/** Scans the SSH host keys of hosts and bastions, and has the user confirm the fingerprints of unknown keys. */
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,10 +20,10 @@ interface ScannedKey {
 }
 
 /**
- * The text of a known_hosts for the hosts and their bastions; undefined if all are known. A bastion is confirmed
- * before anything goes through it. `yes` skips the question.
+ * Returns known_hosts entries for the hosts and their bastions, or undefined if all keys are already known. A bastion's
+ * key is confirmed before any connection goes through it. `yes` skips the prompt.
  * @param earlier the file with the keys that an earlier run confirmed
- * @throws Refusal when a host shows another key than the known one, or none is confirmed
+ * @throws Refusal if a host presents a key that differs from the known one, or the user does not confirm
  */
 export async function confirmedKeys(
   routes: readonly SshRoute[],
@@ -57,11 +57,11 @@ const entryNames = ({ hostKey: { names, port } }: SshRoute): string =>
   names.map((name) => lookupName(name, port)).join(",");
 const hopInWords = ({ hostKey, address }: SshRoute): string => escapeControls(`${hostKey.names[0] ?? ""} (${address})`);
 
-/** A file that is not there yet counts as empty. */
+/** A known_hosts file that does not exist yet counts as empty. */
 const knownKeysOf = ({ hostKey }: SshRoute, ...more: string[]): Promise<HostKeyCheck> =>
   hostKeyCheck({ ...hostKey, files: [...hostKey.files, ...more, "/dev/null"] });
 
-/** The route with the keys of its bastions looked up in this file. */
+/** Returns the route with all host keys, including those of its bastions, looked up in this file. */
 const trusting = <Route extends SshRoute>(route: Route, file: string): Route => ({
   ...route,
   hostKey: { ...route.hostKey, files: [file] },

@@ -1,4 +1,4 @@
-/** The hosts of a cluster as its Ansible inventory tells them. */
+/** Lists a cluster's hosts from its Ansible inventory. */
 import { dirname, resolve } from "node:path";
 import { groupBy } from "../../providers/formats/collections.ts";
 import type { Inventories } from "../../providers/formats/inventory/files.ts";
@@ -11,7 +11,7 @@ import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
 import { renderTemplates } from "./templates.ts";
 
-/** Where a host is declared, and its group in the inventory. */
+/** Pairs each host list in the configuration with its group in the inventory. */
 const groupOfKind = [
   ["masters", "masters"],
   ["etcd", "etcd"],
@@ -20,27 +20,27 @@ const groupOfKind = [
 ] as const;
 export type InventoryGroup = (typeof groupOfKind)[number][0];
 
-/** Hosts that are asked at the same time. */
+/** The number of hosts that are queried concurrently. */
 export const hostsAtOnce = 20;
 
 export interface InventoryHost extends AnsibleAccess {
-  /** The lists that get its line. */
+  /** The host lists of the configuration in which the host is declared. */
   readonly kinds: readonly InventoryGroup[];
-  /** As it is declared. */
+  /** The host's name in the generated configuration. */
   readonly name: string;
-  /** As the inventory has it. */
+  /** The host's name in the inventory. */
   readonly listedAs: string;
-  /** Its `ansible_host` as it is written; empty without one. */
+  /** The literal value of `ansible_host`, or "" if it is not set. */
   readonly ansibleHost: string;
 }
 
-/** A master's line covers its etcd member and its Node. */
+/** A master is declared only once, because its entry also covers its etcd member and its Node. */
 export const kindsToDeclare = (all: readonly InventoryGroup[]): InventoryGroup[] =>
   groupOfKind
     .map(([kind]) => kind)
     .filter((kind) => all.includes(kind) && !(all.includes("masters") && (kind === "etcd" || kind === "nodes")));
 
-/** The nearest name that the configuration accepts. */
+/** Converts an inventory name to the closest name that the configuration accepts. */
 const declarableName = (name: string): string =>
   name
     .toLowerCase()
@@ -50,8 +50,8 @@ const declarableName = (name: string): string =>
     .join(".");
 
 /**
- * Each name once, with all its roles; masters come first.
- * @param defaults of `ansible.cfg` and the environment, for variables that the inventory does not set
+ * Returns each host once, with all its roles. Masters come first.
+ * @param defaults values from `ansible.cfg` and the environment, for variables that the inventory does not set
  */
 export function hostsOfInventory(
   { resolved, inventory, files }: Inventories,
@@ -84,7 +84,7 @@ export const targetAsAnsible = ({ name, reached, logIn }: InventoryHost): SshTar
   logIn: { ...logIn, sshAddress: reached },
 });
 
-/** Hosts that stand only in the groups of a scale-up are not declared: they may not work yet. */
+/** Reports hosts that are listed only in the `new_*` groups. They are not declared, as they may not work yet. */
 export const scaleUpNotes = ({ resolved: { groups } }: Inventories): string[] =>
   ["masters", "etcd", "nodes"].flatMap((group) => {
     const settled = new Set(groups.get(group)?.hosts);

@@ -1,4 +1,4 @@
-/** Finds the way to each host, and asks the hosts and the cluster for their addresses. */
+/** Finds the SSH route to each host, and queries the hosts and the cluster for their addresses. */
 import { lookup } from "node:dns/promises";
 import { isDeepStrictEqual } from "node:util";
 import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/facts.ts";
@@ -17,13 +17,13 @@ import type { HostLine } from "./files.ts";
 import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";
 
 export interface RoutedHost extends InventoryHost {
-  /** Undefined where the way is unknown: from here its address may be another machine's. */
+  /** Undefined if the route is unknown. A direct connection to the address might then reach another machine. */
   readonly route: SshRoute | undefined;
-  /** The address that SSH uses; behind a bastion it may be a name that only the bastion knows. */
+  /** The address that SSH uses. Behind a bastion, it may be a name that only the bastion can resolve. */
   readonly ssh: string;
 }
 
-/** @throws Refusal for a name that does not resolve */
+/** @throws Refusal if a name does not resolve */
 export async function findRoutes(hosts: readonly InventoryHost[], settings: SshSettings): Promise<RoutedHost[]> {
   const routes = new SshRoutes(settings);
   const routed = await runConcurrently(hosts, hostsAtOnce, async (host) => ({
@@ -35,7 +35,7 @@ export async function findRoutes(hosts: readonly InventoryHost[], settings: SshS
       if ((route.through ?? route.proxyCommand) !== undefined) return { ...host, route, ssh: route.address };
       if (host.isWayUnknown) return { ...host, route: undefined, ssh: route.address };
       const ssh = await resolveHost(route.address, host.listedAs);
-      // ssh's configuration knows it by Ansible's word
+      // Keep Ansible's name for the host, because the ssh configuration matches on that name.
       if (settings.config !== undefined) return { ...host, route, ssh };
       const resolved = { ...host, reached: ssh, ssh };
       return { ...resolved, route: await routes.to(targetAsAnsible(resolved)) };
@@ -58,7 +58,7 @@ interface AnsweringHost extends RoutedHost {
   readonly unreachable?: string;
 }
 
-/** What the hosts and the cluster say; one that cannot be asked keeps the address of the inventory, and a comment. */
+/** Finds each host's cluster address. An unreachable host keeps the inventory's address, and gets a comment. */
 export async function lookAtAddresses(routed: readonly RoutedHost[], settings: SshSettings): Promise<HostLine[]> {
   const connections = new Connections(settings);
   const routes = new SshRoutes(settings);
@@ -87,7 +87,7 @@ export async function lookAtAddresses(routed: readonly RoutedHost[], settings: S
   }
 }
 
-/** Its line needs no `sshAddress`: its name and the cluster's address lead the way that Ansible's word does. */
+/** Checks that the host's name and cluster address give the same route as Ansible's, so `sshAddress` is not needed. */
 async function leadsSameWay(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
   const plain = await routes.to({ name: host.name, address, logIn: host.logIn });
   const ofAnsible = await routes.to(targetAsAnsible(host));

@@ -1,4 +1,4 @@
-/** Gives each machine one declared name, however many names the inventory has for it. */
+/** Gives each machine one declared name, even if the inventory has several names for it. */
 import { canonicalAddress, isAddressOf } from "../../providers/formats/addresses.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isHostName } from "../../providers/formats/settings.ts";
@@ -9,7 +9,7 @@ import type { HostLine } from "./files.ts";
 import { type InventoryHost, kindsToDeclare } from "./hosts.ts";
 import type { RoutedHost } from "./look.ts";
 
-/** SSH reaches the same address and port, by the same route. */
+/** Two names are the same machine if SSH reaches the same address and port by the same route. */
 function machineKey({ route, ssh, logIn }: RoutedHost): string {
   const hops = route && hopsOf(route).map((hop) => [hop === route ? "" : hop.address, hop.port, hop.proxyCommand]);
   return JSON.stringify([canonicalAddress(ssh), hops ?? logIn.port]);
@@ -26,7 +26,7 @@ export function mergeAliases(hosts: readonly RoutedHost[]): RoutedHost[] {
 
 const nameRefusal = (text: string): Refusal => new Refusal("usage", escapeControls(text));
 
-/** @throws Refusal if a name has no valid form, or two machines would get the same one */
+/** @throws Refusal if a name cannot be made valid, or two machines would get the same name */
 export function requireDeclarableNames(machines: readonly InventoryHost[]): void {
   for (const [name, some] of groupBy(machines, (host) => host.name)) {
     const listed = some.map(({ listedAs }) => listedAs).join(" and ");
@@ -39,8 +39,9 @@ export function requireDeclarableNames(machines: readonly InventoryHost[]): void
 }
 
 /**
- * Notes on the hosts that are declared under another name. A retirement finds those in the inventory by their address.
- * @param listed before their aliases were merged
+ * Returns notes about hosts that are declared under a different name than in the inventory. A retirement finds such
+ * hosts in the inventory by their address.
+ * @param listed the hosts before their aliases were merged
  * @throws Refusal if a retirement could not find a host under any of its names
  */
 export function renamingNotes(listed: readonly RoutedHost[], lines: readonly HostLine[]): string[] {

@@ -1,4 +1,4 @@
-/** Works out a stack's configuration from an inventory and its hosts, and tells what it could not take over. */
+/** Derives a stack's configuration from an inventory and its hosts, and reports what could not be imported. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { defaultLogIn } from "../../providers/cluster/inventory/collect-default.ts";
@@ -19,7 +19,7 @@ import { findRoutes, lookAtAddresses } from "./look.ts";
 import { mergeAliases, renamingNotes, requireDeclarableNames } from "./machines.ts";
 import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
 
-/** Writes nothing but the confirmed host keys. @throws Refusal */
+/** Writes no file except known_hosts, which receives the confirmed host keys. May throw a Refusal. */
 export async function findProjectSetup(options: LogInChoice & { readonly yes: boolean }): Promise<ProjectSetup> {
   const notes: string[] = [];
   const tell = (more: readonly string[]): void => {
@@ -47,7 +47,7 @@ export async function findProjectSetup(options: LogInChoice & { readonly yes: bo
   return setup;
 }
 
-/** Reads the configuration as the next command will. @throws Refusal with each problem */
+/** Parses the generated configuration as the next command will. Throws a Refusal that lists each problem. */
 function requireValidConfig(setup: ProjectSetup): void {
   const { config } = parse(configText(setup)) as { config: Record<string, unknown> };
   try {
@@ -62,7 +62,7 @@ function requireValidConfig(setup: ProjectSetup): void {
   }
 }
 
-/** @throws Refusal for an inventory that cannot be read, or has no master */
+/** @throws Refusal if the inventory cannot be read, or has no master */
 async function listHosts(path: string, tell: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
   const facts = await askForInventory(thisMachine, path);
   if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
@@ -79,7 +79,7 @@ async function listHosts(path: string, tell: (notes: readonly string[]) => void)
   throw new Refusal("usage", `${path} has no host in [masters]: name the cluster's inventory with --inventory`);
 }
 
-/** Each note once, behind the hosts that it is about. */
+/** Returns each distinct note once, prefixed with the hosts that it concerns. */
 function notesOnHosts<Host extends { readonly name: string }>(
   hosts: readonly Host[],
   notesOf: (host: Host) => readonly string[],
@@ -98,7 +98,7 @@ function ignoredOnRoute(route: SshRoute): string[] {
 
 const ownKnownHosts = "./known_hosts";
 
-/** The lines of an earlier run stay. */
+/** Appends the new entries, and keeps those from an earlier run. */
 function addKnownHosts(text: string): void {
   const before = existsSync(ownKnownHosts) ? readFileSync(ownKnownHosts, "utf8").split("\n") : [""];
   const lines = text.split("\n").filter((line) => line !== "" && !before.includes(line));

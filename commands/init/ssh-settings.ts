@@ -1,4 +1,4 @@
-/** Turns Ansible's log-ins into the stack's `ssh` settings, and what each host has of its own. */
+/** Converts Ansible's logins into the stack's `ssh` settings, plus overrides for individual hosts. */
 import { existsSync } from "node:fs";
 import { userInfo } from "node:os";
 import { resolve } from "node:path";
@@ -17,20 +17,20 @@ import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";
 
 export interface LogInChoice {
   readonly inventory: string;
-  /** Of the command line; they apply to all hosts. */
+  /** The values of `--user` and `--key`, which apply to all hosts. */
   readonly user: string | undefined;
   readonly key: string | undefined;
 }
 
 export interface ChosenSsh {
   readonly settings: SshSettings;
-  /** For the keys of `settings` that need one. */
+  /** Comments for those keys of `settings` that need an explanation. */
   readonly comments: Readonly<Record<string, string>>;
-  /** With only what they have of their own as log-in. */
+  /** The hosts, each with only the login settings that differ from `settings`. */
   readonly hosts: readonly InventoryHost[];
 }
 
-/** The common log-in is that of the first master. */
+/** Uses the first master's login as the common one. */
 export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInChoice): Promise<ChosenSsh> {
   const file = listed.find(({ sshConfig }) => sshConfig !== undefined)?.sshConfig;
   const given = listed.map((host) => ({
@@ -45,7 +45,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
   const configured = await withSshConfig(given, config);
   const hosts = configured ?? given.map(withoutSshConfig);
   const first = hosts[0]?.logIn ?? {};
-  // a common value would override what ssh's configuration says of a host that has none
+  // Share a value only if every host has it. Otherwise it would override the ssh configuration of the other hosts.
   const common: AnsibleLogIn = filterKeys(
     { ...first },
     (key) => !configured || hosts.every(({ logIn }) => key in logIn),
@@ -58,7 +58,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
   return { settings: { config, ...settings }, comments, hosts: own };
 }
 
-/** Where a host's log-in differs from the common one. */
+/** Returns the settings in which a host's login differs from the common one. */
 const logInDifferences = (its: AnsibleLogIn, common: AnsibleLogIn): AnsibleLogIn =>
   filterKeys({ ...its }, (key, value) => !isDeepStrictEqual(value, common[key as keyof AnsibleLogIn]));
 
@@ -77,14 +77,14 @@ function withChoice(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
   };
 }
 
-/** A relative path starts where Ansible is run: here, or near the inventory. */
+/** Resolves a relative path from where Ansible is probably run: the current folder, or one near the inventory. */
 function locate(path: string, { inventory }: LogInChoice): string {
   const expanded = expandAnsiblePath(path);
   const candidates = foldersNear(inventory).map((folder) => resolve(folder, expanded));
   return portablePath(candidates.find((candidate) => existsSync(candidate)) ?? resolve(expanded));
 }
 
-/** The hosts with their bastions' users; undefined where ssh's configuration is not needed, or cannot be read. */
+/** Fills in the bastions' users from the ssh configuration. Undefined if that is not needed, or cannot be read. */
 async function withSshConfig(
   hosts: readonly InventoryHost[],
   config: true | string,
@@ -101,13 +101,13 @@ async function withSshConfig(
   } catch (error) {
     const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
     if (!(first instanceof Refusal)) throw error;
-    // without the file that says how they are reached, their addresses may lead to other machines
+    // Without the file that defines the routes, the hosts' addresses might lead to other machines.
     if (config !== true || existsSync(expandHome("~/.ssh/config"))) throw first;
     return undefined;
   }
 }
 
-/** ssh tries all its usual keys and the agent where no key is named, and the agent may hold an encrypted one. */
+/** If no key is specified, ssh tries all default keys and the agent. The agent may also hold an encrypted key. */
 async function needsKeysOfSsh(hosts: readonly InventoryHost[]): Promise<boolean> {
   if (hosts.some(({ logIn: { bastion = false } }) => bastion !== false && bastion.privateKeyPath === undefined))
     return true;

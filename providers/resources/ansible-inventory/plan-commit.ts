@@ -27,13 +27,9 @@ export function uncommittedRefusal(
   const dirty = editableFiles(inventory).find(
     ({ path, git }) => git?.state === "changed" && !ownChanges.has(path) && edits.some((edit) => edit.path === path),
   );
-  return dirty === undefined
-    ? undefined
-    : new Refusal(
-        "inventory-uncommitted",
-        `${dirty.path} has changes that are not committed, and inventory.commit would commit them too: commit or stash them first`,
-        { about: dirty.path },
-      );
+  if (dirty === undefined) return undefined;
+  const text = `${dirty.path} has changes that are not committed, and inventory.commit would commit them too: commit or stash them first`;
+  return new Refusal("inventory-uncommitted", text, { about: dirty.path });
 }
 
 function describeEarlierEdit({ out, back }: EditedHosts, change: Change): string {

@@ -91,10 +91,7 @@ function rehearsalRemedy(code: number, version: string, cluster: string): string
     : `etcd ${version} did not restore the snapshot of an etcd ${cluster}: take the snapshot again; if it happens again, look at the member's disk`;
 }
 
-function readRehearsed(
-  runner: ScriptRunner,
-  { stdout }: CommandResult,
-): { etcd: string; revision: string; keys: number } {
+function readRehearsed(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseRehearsed> {
   try {
     return parseRehearsed(stdout);
   } catch (cause) {

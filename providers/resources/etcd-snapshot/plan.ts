@@ -29,6 +29,11 @@ declare module "../../engine/model/step.ts" {
       /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
       readonly pod?: string;
     };
+    drill: {
+      readonly master: string;
+      /** The master backups that the drill needs. Each is taken once per run, by the first resource that needs it. */
+      readonly after: readonly Step<"backup">[];
+    };
   }
 }
 
@@ -83,16 +88,6 @@ function describePlannedRehearsal({ settings }: Change): string {
   if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
   const where = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
   return `then restored on trial on ${where} and its keys counted`;
-}
-
-declare module "../../engine/model/step.ts" {
-  interface Steps {
-    drill: {
-      readonly master: string;
-      /** The master backups that the drill needs. Each is taken once per run, by the first resource that needs it. */
-      readonly after: readonly Step<"backup">[];
-    };
-  }
 }
 
 /** The drill boots a remaining master's backup, because a leaving master may be broken. */

@@ -54,8 +54,6 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-type PlannedDrain = Step<"drain">;
-
 /** Leaving nodes are cordoned first and drained last, so that no evicted pod is rescheduled onto a leaving node. */
 export const planDrain: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
@@ -115,7 +113,7 @@ function planDrainStep(
   world: World,
   change: Change,
   { node, others, through, pods, awaits, cordons }: DrainContext,
-): PlannedDrain {
+): Step<"drain"> {
   const { timeout, blocked } = change.settings.drain;
   const { commands, ...eviction } = evictionOf(node, pods, awaits, world, change);
   const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => others.includes(name));

@@ -27,22 +27,12 @@ export const planNodeRemoval: Planner = (world, change) =>
     // Stopping flanneld also stops docker, which may be running an etcd member.
     const flannel = isPlain && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
+    if (!there) return services;
     const name = nodeNameOf(node, change);
     const host = stayingMasters(change)[0] ?? "";
     const commands = [deleteNodeCommand(name)];
-    return there
-      ? [
-          ...services,
-          {
-            do: "delete-node",
-            host,
-            node,
-            title: `delete the Node ${name}`,
-            commands,
-            ...(facts?.nodeService === undefined && { unstopped: true }),
-          },
-        ]
-      : services;
+    const unstopped = facts?.nodeService === undefined && ({ unstopped: true } as const);
+    return [...services, { do: "delete-node", host, node, title: `delete the Node ${name}`, commands, ...unstopped }];
   });
 
 function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {

@@ -49,6 +49,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const newId = (role: OperationRole, name: string): string =>
     `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
   const known = resumeInherited(withRecordedEnds(stored, world, survey), facts, newId);
+  const settled = withoutOpenOperations(known);
   const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
   /** Returns a Change with the declared hosts, and with the returns that are open in the given ledger. */
   const declared = (returning: Ledger): Change =>
@@ -56,7 +57,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const surveyed: DecisionInput = {
     ledger: known,
     world,
-    change: declared(withoutOpenOperations(known)),
+    change: declared(settled),
     isFirstRun: context.isFirstRun,
     hasSilentHosts: hasSilentHostsIn(world, survey),
     newId,
@@ -65,12 +66,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   // Returns are decided first, because all other decisions depend on which masters remain.
   const returns = decideReturns(surveyed);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
-  const change = declared(
-    withOperations(withoutOpenOperations(known), "master", {
-      ...operationsOn(withoutOpenOperations(known), "master"),
-      ...openReturns,
-    }),
-  );
+  const change = declared(withOperations(settled, "master", { ...operationsOn(settled, "master"), ...openReturns }));
   const situation = { ...surveyed, change };
   const retirements = decideRetirements(situation, survey);
   const lateReturns = decideLateReturns(situation, returns);

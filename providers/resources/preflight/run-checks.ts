@@ -157,9 +157,7 @@ function runCheck(name: string, check: () => Partial<PreflightResult>): Partial<
   } catch (error) {
     throw new Error(
       `Preflight's check "${name}" failed, so nothing is done (a fault of this program: please report it)`,
-      {
-        cause: error,
-      },
+      { cause: error },
     );
   }
 }

@@ -28,6 +28,10 @@ declare module "../../engine/model/step.ts" {
     };
     /** The files to destroy are only determined when the step runs. */
     "destroy-credentials": object;
+    "prove-cluster": {
+      /** The time of the latest API start, in seconds since the epoch by that master's clock, or 0 if unknown. */
+      readonly since: number;
+    };
   }
 }
 
@@ -70,15 +74,6 @@ function destruction(host: string, change: Change): Step {
     commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
     notes: ["only what is there then, only on the machine that left, and nothing on a network mount"],
   };
-}
-
-declare module "../../engine/model/step.ts" {
-  interface Steps {
-    "prove-cluster": {
-      /** The time of the latest API start, in seconds since the epoch by that master's clock, or 0 if unknown. */
-      readonly since: number;
-    };
-  }
 }
 
 export const mostProofSeconds = 120;

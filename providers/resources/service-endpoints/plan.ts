@@ -16,12 +16,6 @@ export const planEndpoints: Planner = (world, change) => {
     Object.values(leavingAs(change, "master")).includes(address),
   );
   if (stale.length === 0) return [];
-  return [
-    {
-      do: "await-endpoints",
-      host: stayingMasters(change)[0] ?? "",
-      addresses: wanted,
-      title: `wait (90 s at most) until the kubernetes service no longer has ${stale.join(", ")}`,
-    },
-  ];
+  const title = `wait (90 s at most) until the kubernetes service no longer has ${stale.join(", ")}`;
+  return [{ do: "await-endpoints", host: stayingMasters(change)[0] ?? "", addresses: wanted, title }];
 };

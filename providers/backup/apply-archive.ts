@@ -1,6 +1,6 @@
 /**
- * Backs up a master's files, or a member's configuration: one pass of tar writes the copy on the host and the one here.
- * Both are verified, and every file's hash is listed. On the host only the backup folder changes.
+ * Backs up a master's files or an etcd member's configuration. One tar pass writes both the host's copy and the local
+ * copy. Both are verified, and every file's hash is listed. On the host, only the backup folder is changed.
  */
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
@@ -37,34 +37,34 @@ import { storedFileSchema, successorOfLost } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import { checkCounts, orDiscard, parseAnswer, sealOnHost, storedBackup } from "./store/verify-copy.ts";
 
-/** A backup that was verified on both sides. */
+/** A backup whose local copy and host copy were both verified. */
 export interface BackupRecord extends StoredFile {
-  /** On the host. */
+  /** The path of the copy on the host. */
   path: string;
-  /** Entries that are no folders. */
+  /** The number of entries that are not folders. */
   files: number;
-  /** ISO, UTC. */
+  /** ISO 8601, in UTC. */
   takenAt: string;
 }
 
 export interface BackupOptions {
-  /** Absolute folder on the host, `/backup`; the archive goes into one in it named after the host, made 0700. */
+  /** The absolute backup folder on the host, such as `/backup`. Archives go in a subfolder per host (mode 0700). */
   directory: string;
-  /** Local folder; the archive goes into one named after the host, made 0700. */
+  /** The local backup folder. Archives go in a subfolder per host (mode 0700). */
   archive: string;
-  /** Run id, `[a-z0-9-]+`. */
+  /** The run id, which matches `[a-z0-9-]+`. */
   run: string;
-  /** YYYYMMDD. */
+  /** The date as YYYYMMDD. */
   date: string;
-  /** Encrypts the copies on this machine. */
+  /** If set, the local copies are encrypted. */
   encryption?: Encryption | undefined;
   say: (text: string) => void;
 }
 
-/** Seconds for counting and listing; `rpm -qa` alone may take ten. */
+/** Timeout for counting files and listing packages. `rpm -qa` alone can take ten seconds. */
 const preparationSeconds = 300;
 
-/** `leftOut`: paths that were skipped on purpose, for the manifest. */
+/** `leftOut` lists the paths that were deliberately skipped. It is written to the manifest. */
 export interface ArchiveOptions extends BackupOptions {
   kind: Extract<BackupKind, "master" | "etcd-config">;
   content: ArchiveContent;
@@ -72,9 +72,8 @@ export interface ArchiveOptions extends BackupOptions {
 }
 
 /**
- * Takes one archive: prepares, streams, verifies and seals it.
- * @throws RemoteError on failure, which leaves no partial file under a final name; Refusal for an invalid name or too
- * little room here
+ * Creates one archive: prepares, streams and verifies it, and only then gives it its final name.
+ * @throws RemoteError if a stage fails; Refusal for an invalid name or too little local disk space
  */
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
@@ -106,7 +105,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
         return manifest(host, options, place, prepared, counted, listed, { ...arrived, sha256 }, started);
       },
     ).catch(async (error: unknown) => {
-      // if the tar was unreadable, report the reader's error and not the broken stream
+      // If the tar was unreadable, report the tar parser's error instead of the broken stream.
       throw await listing.failure(host, place, error);
     });
     const { entries, files } = await listing.done;
@@ -133,14 +132,14 @@ const deliveryOf = (
 
 interface TarListing {
   readonly entries: number;
-  /** Entries that are not folders. */
+  /** The number of entries that are not folders. */
   readonly files: number;
-  /** One JSON text an entry: a third of the memory that the objects would take. */
+  /** One JSON string per entry. Strings take a third of the memory that objects would. */
   readonly lines: readonly string[];
   readonly serials: Readonly<Record<string, string>>;
 }
 
-/** Reads the archive while it passes. */
+/** Lists the archive's entries while it is being downloaded. */
 function listWhilePassing(compressed: boolean) {
   const tap = new PassThrough({ highWaterMark: 1 << 17 });
   const lines: string[] = [];
@@ -161,7 +160,7 @@ function listWhilePassing(compressed: boolean) {
     broken ??= error;
     tap.destroy(error instanceof Error ? error : new Error(String(error)));
   });
-  /** The reader's own complaint, if it came first. */
+  /** Returns the error to report: the tar parser's error if that caused the failure, or else `error`. */
   const failure = async (host: RemoteHost, place: BackupPlace, error: unknown): Promise<unknown> => {
     tap.destroy(new Error("the transfer broke"));
     await done.catch(() => undefined);
@@ -218,7 +217,7 @@ function manifest(
   };
 }
 
-/** How to restore without this program. */
+/** Returns the commands for restoring the archive without this program. */
 function manualRestore(place: BackupPlace, arrival: Hashed): string[] {
   const z = place.file.endsWith(".gz") ? "z" : "";
   const open = arrival.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
@@ -231,7 +230,7 @@ function manualRestore(place: BackupPlace, arrival: Hashed): string[] {
   ];
 }
 
-/** What all backups of this run have in common. */
+/** Returns the options that all backups of this run share. */
 export const backupOptions = async ({ session, change, say }: StepContext): Promise<BackupOptions> => ({
   directory: change.settings.backup.directory,
   archive: session.archive,
@@ -241,11 +240,11 @@ export const backupOptions = async ({ session, change, say }: StepContext): Prom
   say,
 });
 
-/** A backup after a hand-over never replaces a file of the run's set, which the state and a drill have verified. */
+/** A backup after a CA handover gets a new set name, so that it never overwrites an already verified file. */
 export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): string =>
   step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
 
-/** @param root in front of every path on the host, for tests */
+/** @param root a prefix for every path on the host, used by tests */
 export async function contentOfBackup(context: StepContext, step: Step<"backup">, root = ""): Promise<ArchiveContent> {
   if (step.what !== "master") return etcdConfigContent;
   const paths = [...masterContent.paths, ...(step.mounted ?? [])];
@@ -256,7 +255,7 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
   return { ...masterContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
 }
 
-/** The step of a plan. A run takes each archive of its set once: a drill waits for the same ones, or takes them. */
+/** Runs a `backup` step. Each archive of the set is created once per run, even if a drill also requests it. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
   const { what: kind, leftOut = [] } = step;

@@ -1,4 +1,4 @@
-/** The step that removes old backups once this run's set can take their place. */
+/** The step that deletes old backups once this run's set can replace them. */
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
@@ -8,11 +8,11 @@ import { lastDrillsIn } from "./drill/collect-last-drills.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";
 
 export interface PruneOrder extends Omit<PruneOptions, "spared"> {
-  /** This run's set must have booted first. */
+  /** If true, old backups are deleted only after this run's set has booted in a drill. */
   readonly drill: boolean;
 }
 
-/** Never throws: the new backups are safe by now, so a failure here is a warning and stops no retirement. */
+/** Never throws. The new backups are already safe, so a failure here is only a warning. */
 export async function pruneBackups(order: PruneOrder): Promise<void> {
   try {
     const { passed, damaged } = await lastDrillsIn(order.archive);
@@ -26,7 +26,7 @@ export async function pruneBackups(order: PruneOrder): Promise<void> {
   }
 }
 
-/** Two resources may reach this step at the same time. */
+/** Two resources can reach this step at the same time, so the calls are serialized. */
 const inTurn = takingTurns(1);
 
 export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {

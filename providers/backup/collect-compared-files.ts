@@ -1,4 +1,4 @@
-/** Reads the compared files from the archive that is going to restore them. */
+/** Collects the files that are compared between masters. For a master to be restored, they come from its archive. */
 import { posix } from "node:path";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
 import type { ItemFiles } from "../cluster/master/configured-files.ts";
@@ -23,10 +23,10 @@ import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
-/** Ends a loop of links. */
+/** This limit stops a loop of symbolic links. */
 const mostLinks = 20;
 
-/** Follows the archive's symbolic links, at any level of the path. */
+/** Resolves the archive's symbolic links in any component of the path. */
 function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, left = mostLinks): string {
   const names = path.split("/");
   for (let depth = 2; depth <= names.length && left > 0; depth += 1) {
@@ -72,7 +72,7 @@ export async function probeProfile(
 ): Promise<ProfileFacts | Unknown> {
   const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
-  // the last lines of an answer that broke off may hold hashes
+  // The last lines of interrupted output could contain hashes of secrets, so they are removed.
   if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
   if (query.restored === undefined) return facts;
   return readArchivedContents(query, query.restored, settings).then(

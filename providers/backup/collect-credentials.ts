@@ -1,4 +1,4 @@
-/** Which credentials a retired master lacks, and their contents in its newest whole archive. */
+/** Finds the credentials that a retired master is missing, and reads them from its newest intact archive. */
 import { join } from "node:path";
 import {
   credentialMatcher,
@@ -25,7 +25,7 @@ import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
-/** Without one of these no API starts; the rest is put back where an archive has it. */
+/** The API cannot start without these files. Other credentials are restored only if an archive has them. */
 const essentials = [
   masterPaths.masterConfig,
   ...["master.server.key", "master.etcd-client.key", "openshift-master.kubeconfig"].map(
@@ -33,10 +33,7 @@ const essentials = [
   ),
 ];
 
-/**
- * Undefined where it lacks nothing that it needs or that can be had. Never throws.
- * @param root in front of every path, for tests
- */
+/** Returns undefined if nothing is missing or needs restoring. Never throws. `root` is a path prefix for tests. */
 export async function lookAtCredentials(
   session: ProbeContext,
   name: string,
@@ -46,7 +43,7 @@ export async function lookAtCredentials(
   const host = session.host(name, address);
   const table = destroyableCredentials(name, session.settings.backup.directory);
   const isListed = credentialMatcher(table);
-  // a registry login is archived under its real path, which differs if /root or /var/lib/origin is a link
+  // A registry login is archived under its real path, which differs if /root or /var/lib/origin is a link.
   const isNamed = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
@@ -77,7 +74,7 @@ export async function lookAtCredentials(
   return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${flaw}` };
 }
 
-/** @throws RemoteError; Error if the answer is incomplete */
+/** Runs a script that selects some of `items`. @throws RemoteError; Error if the output is incomplete */
 async function askToChoose<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
   const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
   const chosen = parseChosen((await host.ask(script, options)).stdout, items);
@@ -85,7 +82,7 @@ async function askToChoose<T>(host: RemoteHost, script: string, items: readonly 
   return chosen;
 }
 
-/** Of the files that the table does not list by name, only those that the content search may have found. */
+/** Reads credentials from an archive. A file that is not listed by name must match the content search. */
 async function readCredentials(
   archive: string,
   paths: readonly string[],
@@ -105,7 +102,7 @@ async function readCredentials(
 
 export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
 
-/** @throws Refusal if a file of the cluster cannot be restored in its place */
+/** @throws Refusal if a cluster file cannot be restored to its original path */
 async function planRestore(
   host: RemoteHost,
   archive: string,
@@ -130,9 +127,9 @@ async function planRestore(
 }
 
 /**
- * Where the files belong on the host, and what is there now. On Atomic Host, /root and /home are links into /var. Only
- * such links directly in `/` are followed, since only root can create them.
- * @param root in front of every path, for tests
+ * Resolves where the files belong on the host, and compares them with what is there. On Atomic Host, /root and /home
+ * are links into /var. Only links directly in `/` are followed, because only root can create those.
+ * @param root a prefix for every path, used by tests
  * @throws Refusal if a file cannot be restored there
  */
 export async function placeOnHost(
@@ -156,7 +153,7 @@ done`;
   return { machineId, files, differences: compareFiles(entries, seen) };
 }
 
-/** A link to a file serves as well as the file. */
+/** Returns the paths that are missing or empty on the host. A link to a file counts as that file. */
 async function absentAmong(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
   const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
   const options = { what: "looking for the credentials that it needs", deadline: 30 };

@@ -1,4 +1,4 @@
-/** Which hosts are in service. The archive of any other must not displace the one that has its keys. */
+/** Decides which hosts are in service. A backup of any other host must not replace the archive that has its keys. */
 import { type MasterFacts, runsEtcd } from "../cluster/master/facts.ts";
 import { apiPod } from "../cluster/paths.ts";
 import { withStaying } from "../engine/model/change-edits.ts";
@@ -9,27 +9,27 @@ import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Role, withRole } from "../formats/roles.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
-/** The archive of an empty or retired machine would become its host's newest, and push the good ones out. */
+/** A backup of an empty or retired machine would become the host's newest, and cause the good ones to expire. */
 const servesAs = (role: Role, facts: MasterFacts): boolean =>
   role === "master"
     ? facts.files.masterConfig !== undefined && facts.pods.includes(apiPod.manifest)
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
-/** The leaving hosts that answer and are out of service. They may have lost keys, so none of their archives expires. */
+/** Lists the leaving hosts that respond but are out of service. They may have lost keys, so no archive expires. */
 export const leavingOutOfService = (world: World, change: Change): string[] =>
   Object.keys(leavingAs(change, "master", "etcd")).filter((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) && !servesAs(leavesAs(name, change, "master") ? "master" : "etcd", facts);
   });
 
-/** A master whose credentials were destroyed, or an empty machine: it could not be restored from a new archive. */
+/** Detects an empty machine or a master with destroyed credentials. A new archive could not restore such a host. */
 export const isEmptiedMaster = (facts: MasterFacts): boolean =>
   facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes(apiPod.manifest);
 
 /**
- * The change with only those masters and members that answer and are in service, and a sentence for each other one.
- * It is for a backup outside `up`, where nothing has checked the configuration against the cluster.
- * @throws Refusal when the members are of several clusters
+ * Limits the change to the masters and etcd members that respond and are in service, with a message for each other one.
+ * This is for backups outside `up`, where the configuration has not been checked against the cluster.
+ * @throws Refusal if the members belong to different etcd clusters
  */
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {
   const missed: string[] = [];
@@ -61,7 +61,7 @@ export function hostsInService(world: World, change: Change): { change: Change; 
   return { change: withStaying(change, stays), missed };
 }
 
-/** For each session, the hosts that it has backed up after a hand-over of the CAs. */
+/** For each session, the hosts that were backed up after they took over the CAs. */
 const backedUp = new WeakMap<object, readonly string[]>();
 
 export function noteBackupAfterHandOver(session: object, host: string): void {

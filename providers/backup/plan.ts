@@ -1,4 +1,3 @@
-/** Plans the backups of the masters. */
 import { masterContent, tarSkipsVolumes } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { mountsOf, pathsBeyond } from "../cluster/master/pod-mounts.ts";
@@ -12,22 +11,22 @@ import { isEmptiedMaster } from "./in-service.ts";
 
 declare module "../engine/model/step.ts" {
   interface Steps {
-    /** Backups of several hosts, one after the other in a plan, are taken at the same time. */
+    /** Consecutive `backup` steps in a plan run concurrently. */
     backup: {
       readonly what: "master" | "etcd-config";
-      /** What the host's static pods mount beyond the vendor's list, absolute. */
+      /** Absolute paths that the host's static pods mount, in addition to the standard list of paths to back up. */
       readonly mounted?: readonly string[];
-      /** What they mount and is not saved, with the reason. */
+      /** Mounted paths that are not backed up, each with the reason. */
       readonly leftOut?: readonly string[];
       /** Also saves the credentials outside those paths that will be destroyed. They are listed when the step runs. */
       readonly withCredentials?: true;
-      /** The host has taken over a CA since the run's set was taken. This archive gets a later name of its own. */
+      /** Set if the host took over a CA after the run's set was created. The archive then gets a new, later set name. */
       readonly afterHandOver?: true;
     };
   }
 }
 
-/** A fresh, verified set of every master that can be reached and has its files; the leaving ones first of all. */
+/** Plans a new backup of every reachable master that still has its files. The leaving masters come first. */
 export const planBackups = (world: World, change: Change): Step<"backup">[] =>
   [
     ...leavingMasters(change).filter((name) => {
@@ -48,7 +47,7 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const facts = world.hosts[host];
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, encrypt } = change.settings.backup;
-  // credentials are destroyed only if an archive holds them, so they are backed up too
+  // Credentials are destroyed only if an archive holds them, so they are backed up too.
   const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
   const files = destroyed ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
   const mounted = pathsBeyond(masterContent.paths, saved);

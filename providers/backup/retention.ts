@@ -1,4 +1,4 @@
-/** Which backups are old enough to be removed. The same rules apply on this machine and on the hosts. */
+/** Decides which backups have expired. The same rules apply to the local copies and to those on the hosts. */
 import type { Step } from "../engine/model/step.ts";
 import { groupBy } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
@@ -13,7 +13,7 @@ declare module "../engine/model/step.ts" {
   }
 }
 
-/** MasterBackup and EtcdSnapshot run side by side and both end with this step: the later one finds the set complete. */
+/** MasterBackup and EtcdSnapshot run in parallel and both end with this step. The later one sees a complete set. */
 export const pruneStep = (
   { keep, drill }: Settings["backup"],
   outOfService: readonly string[] = [],
@@ -37,17 +37,17 @@ export interface RetentionPolicy {
   readonly current: string;
   /** Milliseconds since the epoch. */
   readonly now: number;
-  /** Sets that stay whole, however old they are. */
+  /** Sets that are kept in full, regardless of their age. */
   readonly spared: readonly string[];
-  /** Hosts whose archives all stay: those of this run may lack keys that older ones have. */
+  /** Hosts whose archives are all kept, because this run's archives may lack keys that older ones have. */
   readonly outOfService?: readonly string[] | undefined;
 }
 
-/** Files that replace each other: one host's archives of one kind, or all snapshots with their v2 stores. */
+/** A series is a group of files that supersede each other: one host's archives of one kind, or all etcd backups. */
 export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : `${kind} ${host}`;
 
-/** The sets of which no file may be removed. They include the newest `keep` that are complete and verified. */
+/** Returns the sets that must be kept in full, including the newest `keep` that are complete and verified. */
 export function sparedSets(copies: readonly BackupCopy[], { keep, current, now, spared }: RetentionPolicy): string[] {
   const restorable = backupSetsOf(copies, now).filter(
     (set) => !set.isAhead && isCompleteSet(set) && set.files.every(({ verified }) => verified),
@@ -56,13 +56,10 @@ export function sparedSets(copies: readonly BackupCopy[], { keep, current, now, 
 }
 
 /**
- * A file expires when its series has `keep` newer verified entries, and its set is not spared.
- *
- * - A series without a file of this run loses nothing: its host is retired or down.
- * - Nor does the series of a host that is out of service.
- * - A set that is dated in the future neither counts nor expires, since its real age is unknown.
- *
- * The caller checks that this run's set is complete.
+ * A file expires if its series has `keep` newer verified entries and its set is not in `sparedSets`. Nothing expires in
+ * a series that has no file from this run (its host is retired or down), or whose host is out of service. A set dated
+ * in the future neither counts nor expires, because its real age is unknown. The caller must check that this run's set
+ * is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
   const spared = new Set(sparedSets(copies, policy));

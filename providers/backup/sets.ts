@@ -1,4 +1,4 @@
-/** Sets of backups: the files that one run has left on this machine. */
+/** A backup set consists of the backup files that one run created. */
 import { masterPaths } from "../cluster/paths.ts";
 import { type BackupKind, backupRunIn, namePattern } from "../formats/backup-names.ts";
 import { groupBy } from "../formats/collections.ts";
@@ -8,22 +8,22 @@ import { Refusal } from "../formats/text/refusal.ts";
 export interface ListedBackup {
   readonly kind: BackupKind;
   readonly host: string;
-  /** `20261124-213301-a1b2c3`. */
+  /** The name of its set, such as `20261124-213301-a1b2c3`. */
   readonly set: string;
-  /** Its path, on the machine where it was listed. */
+  /** The file's path on the machine where it was listed. */
   readonly archive: string;
 }
 
 export interface BackupSet<T extends ListedBackup = ListedBackup> {
   readonly name: string;
   readonly files: readonly T[];
-  /** It is dated in the future. */
+  /** True if the set is dated in the future. */
   readonly isAhead: boolean;
 }
 
 const backupKinds = ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const satisfies readonly BackupKind[];
 
-/** The finished backups among the names in a host's folder. */
+/** Picks the finished backups from the file names in a host's folder. */
 export const backupsAmong = (names: readonly string[], folder: string, host: string): ListedBackup[] =>
   backupKinds.flatMap((kind) => {
     const pattern = new RegExp(`^${namePattern(kind, host)}(?:\\.age)?$`);
@@ -32,13 +32,13 @@ export const backupsAmong = (names: readonly string[], folder: string, host: str
       .map((name) => ({ kind, host, set: backupRunIn(name), archive: `${folder}/${name}` }));
   });
 
-/** When a set's run began, in milliseconds since the epoch. */
+/** Returns the start time of the set's run, in milliseconds since the epoch. */
 export function timeOfSet(name: string): number {
   const digits = (from: number, length = 2): number => Number(name.slice(from, from + length));
   return Date.UTC(digits(0, 4), digits(4) - 1, digits(6), digits(9), digits(11), digits(13));
 }
 
-/** A name for backups that a run takes after its set. It sorts after the set's name, and ends with the same id. */
+/** Returns a set name for later backups of the same run. It sorts after `set`, and ends with the same id. */
 export function laterSetName(set: string, now: number): string {
   const time = new Date(Math.max(now, timeOfSet(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
   return `${time.slice(0, 8)}-${time.slice(9, 15)}${set.slice(15)}`;
@@ -49,13 +49,13 @@ const clockTolerance = 3_600_000;
 
 export const isInFuture = (time: number, now: number): boolean => time > now + clockTolerance;
 
-/** Backups with a future date come last: a clock was wrong, and they would otherwise hide every later backup. */
+/** Backups dated in the future come last. A clock was wrong, and they would otherwise hide every later backup. */
 export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number, now: number): T[] =>
   items.toSorted(
     (a, b) => Number(isInFuture(timeOf(a), now)) - Number(isInFuture(timeOf(b), now)) || timeOf(b) - timeOf(a),
   );
 
-/** In the order of `newestFirst`. */
+/** Groups the files into sets, sorted as by `newestFirst`. */
 export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
   const sets = [...groupBy(files, ({ set }) => set)]
     .map(([name, some]) => ({ name, files: some, isAhead: isInFuture(timeOfSet(name), now) }))
@@ -69,21 +69,20 @@ const neededToBoot = {
   "etcd-config": `archive of a member's ${masterPaths.etcdFolder}`,
 } as const;
 
-/** What a set lacks to be booted, in words; empty for a complete one. */
+/** Describes the files that a set is missing in order to boot. Empty if the set is complete. */
 const gapsIn = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(neededToBoot)
     .flatMap(([kind, words]) => (files.some((file) => file.kind === kind) ? [] : `no ${words}`))
     .join(", ");
 
-/** A cluster can be started from it. It may lack a host that was down. */
+/** A set is complete if a cluster can be started from it. It can still lack a host that was down. */
 export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => gapsIn(set) === "";
 
 /**
- * The newest complete set, or the named one.
- * @param sets the newest first
+ * Chooses the newest complete set, or the named one. Also returns a message for each newer set that was skipped.
+ * @param sets sorted newest first
  * @param named a set's name, its run id, or one of its files
- * @returns the set, and a sentence for each newer one that is incomplete or dated in the future
- * @throws Refusal when there is none
+ * @throws Refusal if there is no such complete set
  */
 export function chooseBackupSet(
   sets: readonly BackupSet[],

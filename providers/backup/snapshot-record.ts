@@ -1,42 +1,42 @@
-/** What the state keeps about a snapshot of etcd. */
+/** What the stack's state stores about an etcd snapshot. */
 import type { StoredFile } from "../engine/lifecycle/probes.ts";
 import type { DrillSummary } from "./drill/report.ts";
 
-/** A file that is both on the host and on this machine. */
+/** A file that exists both on the host and on the local machine. */
 export interface StoredCopy extends StoredFile {
-  /** On the host. */
+  /** The path of the copy on the host. */
   path: string;
 }
 
-/** What came of it; part of the snapshot's record, its manifest, and the stack's outputs. */
+/** The result of a snapshot's test restore. It is stored in the state, the manifest and the stack's outputs. */
 export type Rehearsal =
   | {
       rehearsed: true;
-      /** `this machine`, or the rehearsal host's name. */
+      /** `this machine`, or the name of the host that ran the test restore. */
       where: string;
-      /** Version of the etcd that restored it. */
+      /** The version of etcd that restored the snapshot. */
       etcd: string;
-      /** Keys at `revision`, the same as in the live cluster. */
+      /** The number of keys at `revision`, which matched the live cluster. */
       keys: number;
-      /** Decimal. */
+      /** The etcd revision, as a decimal string. */
       revision: string;
       seconds: number;
     }
   | { rehearsed: false; why: string };
 
 export interface SnapshotRecord extends StoredCopy {
-  /** Decimal. */
+  /** The etcd revision, as a decimal string. */
   revision: string;
-  /** As `snapshot status` counts them: all revisions of all keys. */
+  /** The key count from `snapshot status`, which includes all revisions of all keys. */
   keys: number;
-  /** Keys of the live cluster at `revision`. */
+  /** The number of keys in the live cluster at `revision`. */
   liveKeys: number;
   rehearsal: Rehearsal;
-  /** Name of the host it was taken from. */
+  /** The name of the host on which the snapshot was taken. */
   member: string;
-  /** ISO, UTC. */
+  /** ISO 8601, in UTC. */
   takenAt: string;
   v2: StoredCopy | null;
-  /** With `backup.drill`: how its set booted. */
+  /** The result of booting the snapshot's set. Present only if `backup.drill` is enabled. */
   drill?: DrillSummary;
 }

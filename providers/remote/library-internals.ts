@@ -3,26 +3,26 @@ import type { Duplex } from "node:stream";
 import type { Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
 
-/** Logs beside the resource `urn`, or beside the stack. An `ephemeral` message is gone at the end of the run. */
+/** Logs a message under the resource `urn`, or the stack. An `ephemeral` message disappears when the run finishes. */
 export type EngineLogger = (urn: string, text: string, ephemeral: boolean) => Promise<void>;
 
-/** The SDK's log, which in a provider's process has to be told where the engine is. */
+/** Connects the Pulumi SDK's logger to the engine. In a provider process, the SDK does not know the address. */
 export async function connectEngineLog(address: string): Promise<EngineLogger> {
   const { runtime, getProject, log, output } = await import("@pulumi/pulumi");
   runtime.resetOptions(getProject(), "", -1, address, "", false, "");
   return async (urn, text, ephemeral) => {
-    // the SDK reads only the URN of a resource, and the engine crashes on an invalid one
+    // The SDK reads only the URN of a resource, and the engine crashes on an invalid URN.
     const resource = { urn: output(urn.startsWith("urn:pulumi:") ? urn : "") } as unknown as Resource;
     await log.info(text, resource, 0, ephemeral);
   };
 }
 
-/** Pulumi's server of dynamic providers ignores the engine's Cancel request, so we listen where requests arrive. */
+/** Pulumi's dynamic provider server ignores the engine's Cancel request, so this hooks into the gRPC server. */
 export async function onCancelRequest(listener: () => void): Promise<void> {
   const { Server } = await import("@grpc/grpc-js");
   const server = Server.prototype as unknown as { _retrieveHandler?: (path: string) => unknown };
   const retrieve = server._retrieveHandler;
-  // without this method, a run ends after the current resource instead of the current step
+  // If this private method is missing, a cancelled run stops after the current resource, not the current step.
   if (typeof retrieve !== "function") return;
   server._retrieveHandler = function (path) {
     if (path === "/pulumirpc.ResourceProvider/Cancel") listener();
@@ -30,7 +30,7 @@ export async function onCancelRequest(listener: () => void): Promise<void> {
   };
 }
 
-/** ssh2's `destroy` does nothing after `end`: a hanging host would keep this process alive for 15 minutes. */
+/** ssh2's `destroy` does nothing after `end`, so a hung host would keep this process alive for 15 minutes. */
 export function destroySshSocket(client: Client): void {
   (client as unknown as { _sock?: Duplex })._sock?.destroy();
 }

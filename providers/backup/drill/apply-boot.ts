@@ -1,4 +1,4 @@
-/** Boots a member of etcd and a master's API from their backups, in the closed room, and counts what the API serves. */
+/** Boots an etcd member and a master's API from their backups in a sandbox, and counts the objects in the API. */
 import { freemem } from "node:os";
 import {
   apiStartScript,
@@ -37,36 +37,36 @@ import { type OpenedArchive, type ProvedBackup, openProvedBackup } from "./colle
 export interface BootOrder {
   readonly master: MasterBoot & OpenedArchive;
   readonly member: MemberBoot & OpenedArchive;
-  /** By which the master asks the member. */
+  /** The URL at which the master connects to the etcd member. */
   readonly memberUrl: string;
   readonly snapshot: ProvedBackup;
   readonly programs: FoundPrograms;
   readonly opening: DecryptionOptions;
-  /** What the cluster has today, if it answers. */
+  /** The object counts of the live cluster, if it is reachable. */
   readonly today: Promise<CountedObjects | undefined>;
   readonly say: (text: string) => void;
 }
 
 export interface BootResult {
-  /** From the first file that was unpacked until the API was ready. */
+  /** The time from the start of unpacking until the API was ready. */
   readonly seconds: number;
   readonly revision: string;
   readonly objects: CountedObjects;
-  /** Bytes of the room's processes at their greatest, and of its files. */
+  /** The peak memory of the sandbox's processes plus the size of its files, in bytes. */
   readonly memory: number;
-  /** What `openshift` and `etcd` call themselves. */
+  /** The versions that `openshift` and `etcd` report. */
   readonly versions: string[];
 }
 
 const mebibyte = 2 ** 20;
 
-/** @throws Refusal with the cause when the backups do not boot, or this machine cannot try */
+/** @throws Refusal if the backups do not boot, or if this machine cannot run the drill */
 export function bootBackups(order: BootOrder): Promise<BootResult> {
   const { master, member, memberUrl, snapshot, programs } = order;
   const files = master.unpacked + member.unpacked + 2 * snapshot.bytes;
   requireMemory(files + 768 * mebibyte);
   const { addresses, hosts } = networkOfBoot(master, member, memberUrl);
-  // etcd sets 128 MiB aside for its log
+  // The extra space covers the 128 MiB that etcd preallocates for its log.
   return inSandbox({ bytes: files + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
     const versions = await tryPrograms(sandbox, programs);
     const started = performance.now();
@@ -94,10 +94,10 @@ function requireMemory(need: number): void {
     );
 }
 
-/** So many seconds, and one more for each 5 MiB of the file. */
+/** Returns a timeout of `baseSeconds`, plus one second for every 5 MiB of the file. */
 const secondsFor = (least: number, { bytes }: ProvedBackup): number => least + Math.ceil(bytes / (5 * mebibyte));
 
-/** @returns its output @throws Refusal with its last words */
+/** Runs a script and returns its output. @throws Refusal with the last lines of output if the script fails */
 async function requireDone(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
   const { code, output } = await sandbox(script, command);
   if (code === 0) return output;
@@ -131,7 +131,7 @@ async function unpackArchives(sandbox: Sandbox, { master, member, opening }: Boo
   await requireDone(sandbox, namesScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
 }
 
-/** @returns its revision */
+/** Restores the snapshot, starts etcd, and returns its revision. */
 async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> {
   const { master, member, memberUrl, snapshot } = order;
   const deadline = secondsFor(120, snapshot);
@@ -160,7 +160,7 @@ async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> 
   return revision;
 }
 
-/** @returns its first answer @throws Refusal with its last words */
+/** Starts a program and returns its first response. @throws Refusal with its last lines of output if it fails */
 async function startProgram(
   sandbox: Sandbox,
   who: string,
@@ -173,7 +173,7 @@ async function startProgram(
   throw new Refusal("drill-failed", `${who} ${how} from its backup: ${lastWordsIn(output) || "it says nothing"}`);
 }
 
-/** An API is ready a moment before it serves the groups of OpenShift. */
+/** Reading is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
 const readingAttempts = 3;
 
 async function readObjects(sandbox: Sandbox, { master, today }: BootOrder): Promise<CountedObjects> {

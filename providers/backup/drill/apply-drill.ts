@@ -1,4 +1,4 @@
-/** A drill: chooses a set of backups, proves it, boots it, and compares it with the cluster of today. */
+/** Runs a drill: chooses a backup set, verifies it, boots it, and compares it with the live cluster. */
 import { existsSync, lstatSync } from "node:fs";
 import { masterBootOf, memberBootOf, urlOfMember } from "../../cluster/drill/boot-settings.ts";
 import { requireAuthorities } from "../../cluster/drill/certificates.ts";
@@ -21,11 +21,11 @@ import { type ProvedBackup, openForBoot, proveBackup } from "./collect-set.ts";
 import { type BootedSet, type DrillReport, certificateEndsOf, drillSummaryOf, lacksOf } from "./report.ts";
 
 export interface DrillOrder extends ProgramSources {
-  /** By default the newest complete one. */
+  /** The set to boot. The default is the newest complete set. */
   readonly set?: string | undefined;
-  /** Whose API is booted; by default that of the snapshot's host, or else the first. */
+  /** The master whose API is booted. The default is the snapshot's host, or else the first master in the set. */
   readonly master?: string | undefined;
-  /** A folder of programs, in place of the hosts' own. */
+  /** A local folder with the programs to use, instead of copying them from the hosts. */
   readonly programs?: string | undefined;
   readonly opening: DecryptionOptions;
   readonly warn: (text: string) => void;
@@ -33,22 +33,22 @@ export interface DrillOrder extends ProgramSources {
 
 export interface DrillOutcome {
   readonly report: DrillReport;
-  /** Why it did not pass; it leads to the place in the manual. */
+  /** The reason why the drill did not pass. The code links to a section of the manual. */
   readonly code?: RefusalCode;
 }
 
-/** Refusals that say nothing about the backups: the drill could not be tried. */
+/** These refusals mean that the drill could not run, not that the backups are bad. */
 const notTried: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
 
 /**
- * Only reads on the hosts. Its result is kept for the doctor.
- * @returns a report that says "failed" when the backups are at fault, and "not tried" for any other cause
+ * Changes nothing on the hosts. The result is saved for the `doctor` command.
+ * @returns a report whose result is "failed" if the backups are at fault, or "not tried" for any other failure
  */
 export async function drillBackups(order: DrillOrder): Promise<DrillOutcome> {
   const outcome = await chooseAndBoot(order);
-  // A mistyped name says nothing about the nightly drill.
+  // A mistyped name is not saved as a result, because it is unrelated to the nightly drill.
   const isMistyped = outcome.code === "no-backup" && (order.set ?? order.master) !== undefined;
-  // Backups on a read-only medium are booted all the same.
+  // Failing to save is only a warning, so that backups on read-only media can still be tested.
   if (!isMistyped && existsSync(order.archive))
     await keepDrill(order.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
       order.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
@@ -121,7 +121,7 @@ async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly Prove
   };
 }
 
-/** The master to boot, and a member that it asks: its own, or else the snapshot's, or else any. */
+/** Chooses the master to boot and an etcd member that it uses: preferably its own, then the snapshot's, then any. */
 async function chooseHosts(
   { master: named, opening }: DrillOrder,
   set: BackupSet,
@@ -158,7 +158,7 @@ async function chooseHosts(
   );
 }
 
-/** From the first master that answers. Never throws. */
+/** Counts the live cluster's objects on the first master that responds. Never throws. */
 async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedObjects | Unreachable> {
   let first: Unreachable | undefined;
   for (const host of masters) {
@@ -170,7 +170,7 @@ async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedOb
   return first ?? { unreachable: "no master is declared" };
 }
 
-/** Why this machine cannot do a drill; undefined when it can. */
+/** Returns the reason why this machine cannot run a drill, or undefined if it can. */
 export async function flawOfDrill({ backup: { programs } }: Settings): Promise<string | undefined> {
   try {
     const files = programs === undefined ? {} : (await programsInFolder(programs)).files;

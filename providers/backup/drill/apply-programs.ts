@@ -1,4 +1,4 @@
-/** Gets the programs of a drill: from a folder, or copied from the hosts and kept by their digest. */
+/** Gets the programs that a drill runs: from a local folder, or copied from the hosts and cached by their hash. */
 import { access, chmod, constants, readdir, realpath, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { z } from "zod";
@@ -20,19 +20,16 @@ import {
 } from "../../cluster/drill/programs.ts";
 
 export interface FoundPrograms {
-  /** A name below /programs in the room → a file of this machine. */
+  /** Maps a name under /programs in the sandbox to a local file. */
   readonly files: Readonly<Record<string, string>>;
-  /** Where they are from, in words. */
+  /** A description of where the programs came from. */
   readonly from: string;
 }
 
-/** Files in a folder's `libexec`. */
+/** The maximum number of files that are used from a folder's `libexec`. */
 const mostHelpers = 50;
 
-/**
- * The four programs of a folder, and what it has in `libexec` for them to start.
- * @throws Refusal when one is missing or cannot be run
- */
+/** Finds the four programs in a folder, and their helpers in `libexec`. @throws Refusal if one is not executable */
 export async function programsInFolder(given: string): Promise<FoundPrograms> {
   const folder = resolve(expandHome(given));
   const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, mostHelpers);
@@ -59,9 +56,9 @@ async function executableAt(path: string): Promise<string | undefined> {
 }
 
 export interface ProgramSources {
-  /** The folder of the backups. */
+  /** The local backup folder. */
   readonly archive: string;
-  /** Who is asked, in this order. */
+  /** The hosts to copy the programs from, in order of preference. */
   readonly hosts: Readonly<Record<"master" | "etcd", readonly RemoteHost[]>>;
   readonly say: (text: string) => void;
 }
@@ -70,8 +67,9 @@ const keptSchema = z.object({ program: z.string(), host: z.string(), sha256: z.s
 type KeptProgram = z.infer<typeof keptSchema> & { readonly path: string };
 
 /**
- * What the hosts run today, copied unless it is kept already; where no host answers, what was copied last.
- * @throws Refusal when there is neither
+ * Returns the programs that the hosts currently run, and copies any that are not cached. If no host responds, returns
+ * the last cached copies.
+ * @throws Refusal if a program can be neither copied nor found in the cache
  */
 export async function programsOfCluster(sources: ProgramSources): Promise<FoundPrograms> {
   const kept: KeptProgram[] = [];
@@ -104,14 +102,14 @@ async function programOfCluster(name: DrillProgram, { archive, hosts, say }: Pro
   );
 }
 
-/** Those that still have their digest. */
+/** Lists the cached programs whose hash still matches. */
 async function keptProgramsIn(folder: string): Promise<KeptProgram[]> {
   const kept: KeptProgram[] = [];
   for (const name of (await readdir(folder).catch(() => [])).filter((file) => /^[0-9a-f]{64}$/.test(file))) {
     const path = join(folder, name);
     const { data } = keptSchema.safeParse(await readManifest(path));
     if (data?.sha256 !== name || (await hashFile(path)) !== name) continue;
-    // a run may have been killed before it came to that; a medium that cannot be written has the mode already
+    // A run may have been killed before it set the mode. On read-only media, the mode is already set.
     await chmod(path, 0o700).catch(() => undefined);
     kept.push({ ...data, path });
   }

@@ -1,4 +1,4 @@
-/** Opens the closed room of a drill, and runs commands in it, one at a time. */
+/** Creates the isolated sandbox for a drill, and runs commands in it one at a time. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -17,27 +17,27 @@ import {
 
 export interface SandboxAnswer {
   readonly code: number;
-  /** The end of both its outputs. */
+  /** The last part of stdout and stderr combined. */
   readonly output: string;
 }
 
 export interface SandboxCommand {
-  /** As a participle, for messages. */
+  /** The purpose of the command in its -ing form, for messages. */
   readonly what: string;
-  /** Seconds; then the room is ended. */
+  /** Timeout in seconds, after which the whole sandbox is killed. */
   readonly deadline: number;
-  /** Bytes that the script reads from descriptor 4, all of them. */
+  /** Input on file descriptor 4. The script must read all of it. */
   readonly data?: Readable;
 }
 
 export type Sandbox = (script: string, command: SandboxCommand) => Promise<SandboxAnswer>;
 
-/** Seconds for building the room, and for its end. */
+/** Timeout for starting the sandbox, and for stopping it. */
 const roomSeconds = 60;
 
 /**
- * Does the work in a room that is proved to be closed. On return nothing of it is left; nor if this process is killed.
- * @throws Refusal when this machine cannot close it off; what the work throws
+ * Runs `work` in a sandbox whose isolation was verified. The sandbox is always removed, even if this process is killed.
+ * @throws Refusal if this machine cannot isolate the sandbox; any error from `work`
  */
 export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbox) => Promise<T>): Promise<T> {
   await requireTools();
@@ -83,7 +83,7 @@ class SandboxProcess {
     this.#child = spawn("unshare", words, { env, cwd: "/", detached: true, stdio: Array<"pipe">(5).fill("pipe") });
     const { stdin, stdout, stderr, stdio } = this.#child;
     [this.#commands, this.#data] = [stdio[3] as Writable, stdio[4] as Writable];
-    // when the room ends, its missing answer tells
+    // Write errors are ignored, because a sandbox that has exited is detected by its missing response.
     for (const stream of [stdin, this.#commands, this.#data]) stream.on("error", () => undefined);
     stderr.setEncoding("utf8").on("data", (text: string) => (this.#said = (this.#said + text).slice(-4096)));
     this.#answers = boundedLines(stdout);
@@ -92,14 +92,14 @@ class SandboxProcess {
     });
   }
 
-  /** @throws Refusal with what the tools said */
+  /** Waits until the sandbox is ready. @throws Refusal with the error output if it does not start */
   async opened(): Promise<void> {
     if ((await this.#answer(roomSeconds)) !== undefined) return;
     await this.close();
     throw notClosedOff(this.#said || "no answer");
   }
 
-  /** @throws Refusal when no answer comes in time, or the data cannot be read */
+  /** @throws Refusal if the command times out, or if `data` cannot be read */
   async ask(script: string, { what, deadline, data }: SandboxCommand): Promise<SandboxAnswer> {
     const started = Date.now();
     let unread: unknown;
@@ -130,7 +130,7 @@ class SandboxProcess {
     signalGroup(this.#child, "SIGKILL");
   }
 
-  /** The kernel ends all processes of the room with its first one. */
+  /** When the sandbox's first process exits, the kernel kills all its other processes. */
   async close(): Promise<void> {
     const timer = setTimeout(() => this.#kill(), roomSeconds * 1000);
     for (const stream of [this.#child.stdin, this.#child.stdout, this.#commands, this.#data]) stream.destroy();
@@ -139,7 +139,7 @@ class SandboxProcess {
   }
 }
 
-/** Ends at a line that is longer than any answer. */
+/** Yields lines, and stops at a line that is longer than any valid response. */
 async function* boundedLines(source: Readable): AsyncGenerator<string, undefined> {
   let rest = "";
   for await (const text of source.setEncoding("latin1") as AsyncIterable<string>) {

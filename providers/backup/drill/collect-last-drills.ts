@@ -1,4 +1,4 @@
-/** The last drills of a folder of backups. They are kept in that folder, for `doctor` and for retention. */
+/** Stores the results of the latest drills in the backup folder, for `doctor` and for retention. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -14,7 +14,7 @@ export const lastDrillsSchema = z.object({
 });
 export type LastDrills = z.infer<typeof lastDrillsSchema>;
 
-/** It is written and read as a manifest is: the file is `_drills.json`. */
+/** The file is `_drills.json`. The manifest functions that read and write it add the extension. */
 const drillsIn = (archive: string): string => join(archive, "_drills");
 
 export async function lastDrillsIn(archive: string): Promise<LastDrills> {

@@ -1,4 +1,4 @@
-/** Proves the files of a set against their manifests, and reads what a boot has to know out of its archives. */
+/** Verifies the files of a set against their manifests, and reads from its archives what is needed to boot them. */
 import { stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { z } from "zod";
@@ -26,7 +26,7 @@ export type ProvedBackup = ListedBackup & z.infer<typeof drillManifest>;
 const damaged = (archive: string, seen: string): Refusal =>
   new Refusal("backup-altered", `${archive} is damaged: ${seen}; take a fresh backup, and look at this machine's disk`);
 
-/** @throws Refusal when the file is not what its manifest says */
+/** @throws Refusal if the file does not match its manifest */
 export async function proveBackup(file: ListedBackup): Promise<ProvedBackup> {
   const { data } = drillManifest.safeParse(await readManifest(file.archive));
   if (data === undefined)
@@ -40,7 +40,7 @@ export async function proveBackup(file: ListedBackup): Promise<ProvedBackup> {
   return { ...data, ...file };
 }
 
-/** Its plain bytes. The stream fails unless they are as many as the manifest says, since a boot waits for that many. */
+/** Streams the decrypted bytes. Fails if the size differs from the manifest, as the sandbox waits for that size. */
 export async function openProvedBackup(
   { archive, bytes }: ProvedBackup,
   opening: DecryptionOptions,
@@ -61,15 +61,15 @@ export async function openProvedBackup(
 export interface OpenedArchive {
   readonly backup: ProvedBackup;
   readonly files: ArchivedFiles;
-  /** Bytes of memory that it takes when it is unpacked. */
+  /** The bytes of memory that the archive needs when it is unpacked. */
   readonly unpacked: number;
 }
 
-/** Bytes of one file, and of all together, that are kept. */
+/** The limits in bytes for files that are kept in memory: per file, and in total. */
 const [largestKept, mostKept] = [2 ** 20, 2 ** 26];
 const keptNames = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
 
-/** @throws Refusal when it cannot be decrypted, or is no whole archive */
+/** @throws Refusal if the archive cannot be decrypted or is incomplete */
 export async function openForBoot(backup: ProvedBackup, opening: DecryptionOptions): Promise<OpenedArchive> {
   const entries: ArchiveEntry[] = [];
   const kept = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** What a drill has found: the document of `drill --json`. */
+/** The report of a drill, as printed by `drill --json`. */
 import { z } from "zod";
 import { certificateFactsOf, certificatePaths, etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
@@ -61,7 +61,7 @@ export const notTriedReport = (made: Date, cause: string): DrillReport => ({
   cause,
 });
 
-/** A drill in short: for the record, the state and the doctor. */
+/** A short result of a drill, for the audit record, the stack's state and `doctor`. */
 export const drillSummarySchema = z.object({
   at: z.iso.datetime(),
   set: words,
@@ -79,7 +79,7 @@ export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillR
   return { at: made, set, result, says };
 }
 
-/** The certificates that API and etcd start with; the first to end comes first. */
+/** Lists the certificates that the API and etcd start with, sorted by expiry date, earliest first. */
 export const certificateEndsOf = (master: ArchivedFiles, member: ArchivedFiles): BootedSet["certificates"] =>
   certificatePaths
     .flatMap((path) => {
@@ -91,12 +91,12 @@ export const certificateEndsOf = (master: ArchivedFiles, member: ArchivedFiles):
 
 export interface LackSources {
   readonly master: ArchivedFiles;
-  /** Of that master's manifest. */
+  /** The paths that the master's manifest lists as absent or skipped. */
   readonly listed: { readonly absent: readonly string[]; readonly leftOut: readonly string[] };
   readonly set: BackupSet;
-  /** The serial files of certificate authorities that any archive of the set has. */
+  /** The paths of the CA serial files in all archives of the set. */
   readonly serials: readonly string[];
-  /** Names of the masters that are declared today. */
+  /** The names of the currently declared masters. */
   readonly declared: readonly string[];
 }
 

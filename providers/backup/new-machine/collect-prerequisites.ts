@@ -12,10 +12,7 @@ import { type MachineLacks, machineProbe, parseMissing } from "../../cluster/mas
 import { type Unknown, isReachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 
-/**
- * @param archived packages.txt of the archive, and the images of its static pods
- * @throws Error if the new machine does not answer
- */
+/** `archived` has the archive's packages.txt and static pod images. @throws Error if `host` does not respond */
 export async function collectLacks(
   host: RemoteHost,
   peers: readonly RemoteHost[],
@@ -50,7 +47,7 @@ async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages
   return images;
 }
 
-/** Each digest is from the first master that knows one. */
+/** Takes each image's digest from the first master that has one. */
 async function probeDigests(peers: readonly RemoteHost[], images: readonly string[]): Promise<Map<string, string>> {
   if (images.length === 0) return new Map();
   const options = { what: "reading the images' digests", deadline: 120 };

@@ -1,4 +1,4 @@
-/** Finds the archive for an empty machine, and asks the machine whether it has what that archive needs. */
+/** Finds the archive to restore on an empty machine, and checks that the machine has what the archive needs. */
 import { join } from "node:path";
 import {
   factsOnceRestored,
@@ -24,10 +24,10 @@ import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRest
 import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
 import { collectLacks } from "./collect-prerequisites.ts";
 
-/** A machine that has its own may boot from a SAN by it. openshift-ansible does not replace the file either. */
+/** An existing file is kept, as the machine may need it to boot from a SAN. openshift-ansible keeps it too. */
 const multipathConf = "/etc/multipath.conf";
 
-/** Never throws. @param peers the remaining masters that answer */
+/** Never throws. @param peers the remaining masters that are reachable */
 export async function lookAtNewMachine(
   session: ProbeContext,
   host: RemoteHost,
@@ -66,8 +66,8 @@ export async function lookAtNewMachine(
 }
 
 /**
- * By the master's name, since its machine may have changed more than once. One that is damaged is passed over.
- * @throws Refusal when there is none, or the newest is encrypted and cannot be opened
+ * Finds the newest intact archive by host name, because the master's machine may have been replaced more than once.
+ * @throws Refusal if there is none, or if the newest is encrypted and cannot be decrypted
  */
 async function newestWholeArchive({ archive: all, settings }: ProbeContext, name: string) {
   const folder = join(all, name);
@@ -91,8 +91,8 @@ async function newestWholeArchive({ archive: all, settings }: ProbeContext, name
 }
 
 /**
- * What putting back changes there, each folder before what is in it; reads only.
- * @throws Refusal where the machine has something else under one of the names
+ * Lists what a restore would change on the host, with each folder before its contents. Changes nothing.
+ * @throws Refusal if one of the paths exists on the host with a different file type
  */
 export async function differencesOn(
   host: RemoteHost,

@@ -1,7 +1,4 @@
-/**
- * Puts a master's files back from an archive of this machine: proves the archive, checks everything on the host before
- * the first write, and reads it back.
- */
+/** Restores a master's files from a local archive. Archive and host are checked first, and the result is verified. */
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { z } from "zod";
@@ -21,17 +18,17 @@ import { type FileDifference, type FileOnHost, bulletList, compareFiles, differe
 import { clearUpScript, lookList, lookScript, parseLook, putBackList, putBackScript } from "./script.ts";
 import { archiveObjections, isVolumeEntry } from "./validate.ts";
 
-/** An archive that is what its manifest says. */
+/** An archive that was verified against its manifest or a given hash. */
 export interface VerifiedBackup {
   readonly archive: string;
-  /** Without the pods' volumes. */
+  /** The archive's entries, except those in pod volumes. */
   readonly entries: readonly ArchiveEntry[];
-  /** How many entries of pods' volumes the archive has; releases before 0.13.0 saved them. */
+  /** The number of entries in pod volumes. Releases before 0.13.0 included them in archives. */
   readonly volumeEntries: number;
-  /** Bytes of the plain archive, as it is sent. */
+  /** The size of the decrypted archive, as it is sent to the host. */
   readonly bytes: number;
   readonly compressed: boolean;
-  /** From the manifest; undefined without one. */
+  /** This field and the next two come from the manifest, and are undefined if there is no manifest. */
   readonly host?: string;
   readonly machineId?: string;
   readonly takenAt?: string;
@@ -57,9 +54,9 @@ const manifest = z.object({
 });
 
 /**
- * Reads an archive twice: for its hash, and for what is in it.
- * @param options.sha256 of the plain archive, for one that has no manifest
- * @throws Refusal with every objection, or when it cannot be read
+ * Verifies an archive. It is read twice: once for its hash, and once for its entries.
+ * @param options.sha256 the expected hash of the decrypted archive, needed if it has no manifest
+ * @throws Refusal that lists every problem found, or if the archive cannot be read
  */
 export async function readBackup(
   archive: string,
@@ -110,11 +107,7 @@ async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: nu
   return { sha256: hash.digest("hex"), bytes };
 }
 
-/**
- * What the host has under the chosen names; reads only.
- * @param root in front of every path, for tests
- * @throws RemoteError
- */
+/** Queries the current state of the chosen paths on the host. `root` is a path prefix, used by tests. */
 export async function lookAtFiles(
   host: RemoteHost,
   chosen: readonly ArchiveEntry[],
@@ -129,27 +122,26 @@ export async function lookAtFiles(
 export interface Restoration {
   readonly backup: VerifiedBackup;
   readonly opening: DecryptionOptions;
-  /** A tar in memory that is sent in place of the backup's archive. */
+  /** An in-memory tar to send instead of the backup's archive. */
   readonly packed?: Buffer;
-  /** As `compareFiles` gave them; what is the same is not touched. */
+  /** The result of `compareFiles`. Files that already match are not touched. */
   readonly differences: readonly FileDifference[];
-  /** The host's backup folder, absolute. */
+  /** The absolute path of the host's backup folder. */
   readonly folder: string;
-  /** Run id, `YYYYMMDD-HHMMSS-` and six hexadecimal digits: in the names of what is kept. */
+  /** The run id (`YYYYMMDD-HHMMSS-` and six hex digits). It is used in the names of the saved old files. */
   readonly run: string;
-  /** In front of every path, for tests. */
+  /** A prefix for every path, used by tests. */
   readonly root?: string;
 }
 
-/** Seconds for checks and renames, and bytes a second that the way there has at least. */
+/** The timeout is this many seconds for checks and renames, plus the upload time at `minBytesPerSecond`. */
 const putBackSeconds = 600;
 const slowestBytes = 2_000_000;
 
 /**
- * Puts everything that is new or differs in its place, and reads it back; clears up after a killed run, also when
- * nothing has changed. Each old file is kept beside the new one. Nothing is renamed before all files have arrived, were
- * checked and lie beside their places; after a kill in the middle, another run does the rest.
- * @throws RemoteError: `failed` = nothing was changed, or the message says what was; `unknown` = list again
+ * Restores and verifies every file that is new or differs, and keeps each old file next to the new one. Nothing is
+ * renamed until all files are uploaded, checked and staged. If a run is killed, the next one cleans up and finishes.
+ * @throws RemoteError: with `failed`, nothing changed unless the message says so; with `unknown`, compare again
  */
 export async function putBackFiles(host: RemoteHost, options: Restoration): Promise<void> {
   const { backup, root = "" } = options;

@@ -1,4 +1,4 @@
-/** Which entries of an archive are put back on a host, which are left out or refused, and what that changes there. */
+/** Decides which archive entries are restored, skipped or refused, and what restoring them changes on the host. */
 import { manifestPaths } from "../../cluster/archive/master-files.ts";
 import { isHomeKubeconfig } from "../../cluster/credentials/paths.ts";
 import { pathsBeyond } from "../../cluster/master/pod-mounts.ts";
@@ -9,22 +9,22 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { isAddedByBackup, isUnreadableName } from "./validate.ts";
 
 export interface RestoreWish {
-  /** Absolute names of files and folders; empty = everything. */
+  /** The absolute paths of the files and folders to restore. An empty list means everything. */
   readonly files: readonly string[];
-  /** Links are left out instead of refused. */
+  /** If true, links are skipped instead of causing a refusal. */
   readonly skipLinks: boolean;
 }
 
 export interface ChosenEntries {
-  /** Files and folders, each folder before what is in it. */
+  /** The files and folders to restore, with each folder before its contents. */
   readonly chosen: readonly ArchiveEntry[];
-  /** What is not put back though it was asked for, one line each, safe to show. */
+  /** One escaped line for each entry that was requested but is not restored. */
   readonly leftOut: readonly string[];
 }
 
 /**
- * @param entries of an archive without objections
- * @throws Refusal that names every wish the archive has nothing for, every link, and what can only be put back by hand
+ * @param archived the entries of an archive that passed `archiveObjections`
+ * @throws Refusal that lists every requested path that is missing, every link, and files that need a manual restore
  */
 export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWish): ChosenEntries {
   const entries = withoutSelfLinks(archived);
@@ -34,7 +34,7 @@ export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWi
   const inside = entries.filter(
     ({ path }) => !isAddedByBackup(path) && (wanted.length === 0 || wanted.some((name) => isBelow(path, name))),
   );
-  // the folders above, where the host has lost them
+  // Include the parent folders, in case the host no longer has them.
   const above = entries.filter(
     ({ path, type }) => type === "folder" && wanted.some((name) => name.startsWith(`${path}/`)),
   );
@@ -64,7 +64,7 @@ export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWi
   };
 }
 
-/** The user could redirect the files that a restore writes there. Only a return has a script that is safe from that. */
+/** The user could redirect writes in a home folder. Only the script for a returning master is safe against that. */
 const isInUserHome = ({ path }: ArchiveEntry): boolean =>
   isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
@@ -87,7 +87,7 @@ function relative(file: string): string {
   return path.slice(1);
 }
 
-/** Bytes of the longest name that a file system takes, less what we add to it. */
+/** The file system's limit for a file name in bytes, minus space for the suffix that a restore adds. */
 const longestName = 255 - 50;
 
 function unmanageable(entry: ArchiveEntry): string[] {
@@ -101,28 +101,24 @@ function unmanageable(entry: ArchiveEntry): string[] {
   ];
 }
 
-/** What the host has under a chosen name. */
+/** The state of a chosen path on the host. */
 export type FileOnHost =
   | { readonly is: "absent" }
-  /** Octal mode without leading zeros. */
+  /** `mode` is octal, without leading zeros. */
   | { readonly is: "folder"; readonly mode: string; readonly uid: number; readonly gid: number }
   | { readonly is: "file"; readonly mode: string; readonly uid: number; readonly gid: number; readonly sha256: string }
-  /** A link, a device; or the folder above is reached through a link. */
+  /** A link, a special file, or a path whose parent folder is reached through a link. */
   | { readonly is: "other"; readonly what: string };
 
 export interface FileDifference {
   readonly entry: ArchiveEntry;
   readonly state: "new" | "differs" | "same";
   readonly seen: Exclude<FileOnHost, { is: "other" }>;
-  /** In what: `content`, `mode 0644`, `owner 0:0`, as the host has it. */
+  /** What differs, with the host's values: `content`, `mode 0644`, `owner 0:0`. */
   readonly in: readonly string[];
 }
 
-/**
- * What putting back would change.
- * @param seen of each chosen entry, in the same order
- * @throws Refusal for names that are something else on the host
- */
+/** `seen` must be in the same order as `chosen`. @throws Refusal if a path has another file type on the host */
 export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly FileOnHost[]): FileDifference[] {
   const refused = chosen.flatMap((entry, n) => clash(entry, seen[n] ?? { is: "absent" }));
   if (refused.length > 0)
@@ -146,21 +142,21 @@ function difference(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDiff
   return { entry, state: changes.length === 0 ? "same" : "differs", seen, in: changes };
 }
 
-/** A line for people: `differs  0600 0:0  /etc/etcd/etcd.conf  (there: content, mode 0644)`. */
+/** Formats a difference for the user: `differs 0600 0:0 /etc/etcd/etcd.conf (there: content, mode 0644)`. */
 export function differenceLine({ entry, state, in: changes }: FileDifference): string {
   const there = changes.length === 0 ? "" : `  (there: ${changes.join(", ")})`;
   return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${shown(entry)}${entry.type === "folder" ? "/" : ""}${there}`;
 }
 
-/** Folders in which a daemon reads all but dot files: a copy beside etcd's manifest would start a second etcd. */
+/** Daemons load every non-hidden file in these folders. A copy of etcd's manifest would start a second etcd. */
 const foldersReadWhole = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
 
 export interface RestoreFileNames {
-  /** Relative to `/`, as all of them. */
+  /** The parent folder. All three paths are relative to `/`. */
   readonly folder: string;
-  /** The new file is prepared under it, with a run id behind. */
+  /** The path at which the new file is staged, once the run id is appended. */
   readonly stem: string;
-  /** The old file is kept under it. */
+  /** The path at which the old file is saved. */
   readonly kept: string;
 }
 
@@ -183,14 +179,14 @@ const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
 });
 
 export interface EntriesToRestore {
-  /** Folders that the archive does not describe: they are made where the machine has none. */
+  /** Folders that are not in the archive. They are created if the machine does not have them. */
   readonly folders: readonly ArchiveEntry[];
-  /** Files and folders, without the three manifests. */
+  /** Files and folders, except the three static pod manifests. */
   readonly files: readonly ArchiveEntry[];
   readonly links: readonly ArchiveEntry[];
 }
 
-/** @throws Refusal for what cannot be put back */
+/** @throws Refusal if an entry cannot be restored */
 export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readonly string[]): EntriesToRestore {
   const isWanted = ({ path }: ArchiveEntry): boolean => !manifestPaths.includes(`/${path}`);
   const files = chooseEntries(entries, { files: paths, skipLinks: true }).chosen.filter(isWanted);

@@ -1,7 +1,7 @@
 /**
- * The scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive,
- * checks everything, prepares every file beside its place, and only then renames. Names come on standard input, each
- * with a NUL behind it, never as words of the script.
+ * The host scripts of a restore. `lookScript` only reads. `putBackScript` receives a list and an archive, checks
+ * everything, stages each file next to its target, and only then renames. File names are passed NUL-terminated on
+ * stdin, never as part of the script.
  */
 import { tarAttributesShell } from "../../cluster/archive/shell.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
@@ -10,21 +10,20 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { type FileDifference, type FileOnHost, restoreFileNames } from "./compare.ts";
 
-/** In front of every path; empty on a real host. No trailing slash, resolved. */
+/** A prefix for every path, with links resolved and no trailing slash. It is empty on a real host. */
 export type RestoreRoot = string;
 
 /**
- * Runs the script in `$variable` over the list on standard input, which has `fields` words an entry. Each shell gets 20
- * entries, since one shell an entry would take a minute. With `-x` xargs fails rather than tear an entry apart; five
- * names of 4 KiB an entry still fit.
+ * Runs the script in `$variable` for the list on stdin, which has `fields` values per entry. Each shell handles 20
+ * entries, because one shell per entry would take a minute. With `-x`, xargs fails instead of splitting an entry. The
+ * size limit allows five names of 4 KiB per entry.
  */
 const forEach = (fields: number, variable: string): string =>
   `xargs -0rx -s 1000000 -n ${fields * 20} sh -c "$${variable}" restore`;
 
 /**
- * `through FOLDER`: it is reached through a link. Asked once for files of the same folder; the dot keeps a newline at a
- * name's end, which `$( )` would drop. `sum FILE` uses sha256sum, which is faster than openssl for thousands of small
- * files.
+ * `through FOLDER` tests whether the path contains a link, and caches the last folder that does not. The dot preserves
+ * a trailing newline, which `$( )` would drop. `sum FILE` uses sha256sum, which beats openssl on many small files.
  */
 const sharedShell = `sound=
 through() { [ "$1" != "$sound" ] || return 1; [ "$(readlink -mn -- "$1"; echo .)" != "$1." ] || { sound=$1; return 1; }; }
@@ -42,7 +41,7 @@ look() {
 }
 while [ $# -gt 0 ]; do look "$1" "$2" "$3"; shift 3; done`;
 
-/** Its standard input is `lookList`; `parseLook` reads what it prints. */
+/** The script reads `lookList` on stdin, and `parseLook` parses its output. */
 export const lookScript = (root: RestoreRoot): string =>
   [
     sh`root=${root}; export root
@@ -57,7 +56,7 @@ export const lookList = (chosen: readonly ArchiveEntry[]): Buffer =>
 const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
   Buffer.from(rows.map((row) => row.map((field) => `${field}\0`).join("")).join(""));
 
-/** @throws Refusal when the host did not answer for each entry */
+/** @throws Refusal if the output does not cover every entry */
 export function parseLook(stdout: string, count: number): { machineId: string; seen: FileOnHost[] } {
   const lines = stdout.split("\n");
   const machineId = /^machine ([0-9a-f]{32})$/m.exec(stdout)?.[1] ?? "";
@@ -81,20 +80,20 @@ function parseFileOnHost(answer: string): FileOnHost {
 
 export interface RestorePlace {
   readonly root: RestoreRoot;
-  /** The host's backup folder; the scratch folder lies in it. */
+  /** The host's backup folder, in which the scratch folder is created. */
   readonly folder: string;
-  /** Letters, digits and dashes. */
+  /** The run id, which has only letters, digits and dashes. */
   readonly run: string;
 }
 
 export interface PutBackOptions extends RestorePlace {
   /** The entries that are new or differ. */
   readonly changes: readonly FileDifference[];
-  /** The archive that follows the list is gzipped. */
+  /** Whether the archive that follows the list is gzipped. */
   readonly compressed: boolean;
 }
 
-/** An entry: kind, path, folder above, stem, kept name, mode, uid, gid, sha256, what was seen. */
+/** The fields are type, path, parent folder, staging path, saved path, mode, uid, gid, sha256 and previous state. */
 const fieldsPerEntry = 10;
 
 export const putBackList = (options: PutBackOptions): Buffer =>
@@ -118,7 +117,7 @@ export const putBackList = (options: PutBackOptions): Buffer =>
     }),
   );
 
-/** Runs the statements for each entry, with its fields in variables. At exit code 255 xargs stops. */
+/** Runs the statements for each entry, with its fields in shell variables. Exit code 255 makes xargs stop. */
 const entryLoop = (statements: string): string => `set -u; umask 077
 no() { printf "%s\\n" "$*" >&2; exit 255; }
 ${sharedShell}
@@ -137,12 +136,12 @@ done`;
 
 const nameEach = `while [ $# -gt 0 ]; do [ "$1" != file ] || printf "%s\\0" "$2"; shift ${fieldsPerEntry}; done`;
 
-/** Before the first write. */
+/** Checks every entry before anything is written. */
 const checkEach = entryLoop(`  ! through "$above" || no "$above is reached through a link"
   is_as_seen || no "$at is not what it was when it was listed; list again"
   [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "$at did not arrive as the manifest lists it"`);
 
-/** Beside their places: nothing has changed for anybody yet. */
+/** Stages each new file next to its target. No existing file is changed yet. */
 const stageEach = entryLoop(`  if [ "$kind" = folder ]; then
     [ "$was" = folder ] || { mkdir -- "$at" && printf "%s\\0" "$at" >>"$work/made" && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "the folder $at cannot be made"; }
     continue
@@ -151,7 +150,7 @@ const stageEach = entryLoop(`  if [ "$kind" = folder ]; then
   touch -- "$temp" && [ "$(stat -c %a:%u:%g -- "$temp")" = "$mode:$owner" ] && [ "$(sum "$temp")" = "$hash" ] || no "owner, mode or content cannot be put on $temp"
   [ "$was" = absent ] || { cp -dT --preserve=all -- "$at" "$kept" && chmod 600 -- "$kept" && cmp -s -- "$at" "$kept"; } || no "the old $at cannot be kept"`);
 
-/** The label that tar found in the archive is kept; where it found none, the policy's is put on. */
+/** Keeps the SELinux label from the archive. If the archive has none, applies the policy's default label. */
 const renameEach =
   entryLoop(`  if [ "$kind" = folder ]; then [ -d "$at" ] && [ ! -L "$at" ] && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "owner and mode cannot be put on $at"; continue; fi
   ! through "$above" && is_as_seen || no "$at changed in the meantime; what was renamed before it stays, list again"
@@ -162,8 +161,8 @@ const dropEach = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
   [ -n "$renaming" ] || [ "$was" = absent ] || [ "$kind" = folder ] || rm -f -- "$kept"`);
 
 /**
- * One restore at a time on this host. What a killed one left is removed, also what it had prepared beside other files;
- * old files that it kept stay. Sets $folder, $work, and the phases.
+ * Takes the host's restore lock, and deletes the scratch folder and staged files of a killed restore, but not the old
+ * files that it saved. Sets $folder, $work, and a variable with the script of each phase.
  */
 const beginRestore = (options: RestorePlace): string =>
   [
@@ -181,13 +180,12 @@ find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS
 done`,
   ].join("\n");
 
-/** Clears up after a killed run, when there is nothing else to do. */
+/** Cleans up after a killed run. It is used when there is nothing to restore. */
 export const clearUpScript = (options: RestorePlace): string => beginRestore(options);
 
 /**
- * Standard input: the list (its length and sha256 are in the script), then the archive. Prints `restored` when all is
- * in place; when it fails, its last line on standard error says why. If it fails before the first rename, everything
- * that it wrote is removed.
+ * Reads the list (whose length and SHA-256 are in the script) and then the archive from stdin. Prints `restored` on
+ * success, or the reason as the last line of stderr. A failure before the first rename removes everything written.
  */
 export function putBackScript(options: PutBackOptions, list: { bytes: number; sha256: string; kib: number }): string {
   return [
@@ -217,7 +215,7 @@ echo restored`,
   ].join("\n");
 }
 
-/** Only the chosen names, into the scratch folder. Old tars write the attributes they know. */
+/** Extracts only the chosen files into the scratch folder, with the attribute options that the host's tar supports. */
 const extraction = (compressed: boolean): string => String.raw`${tarAttributesShell}
 for option in --xattrs-include=*; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done
 ${forEach(fieldsPerEntry, "names")} <"$work/arriving" >"$work/names"
@@ -225,7 +223,7 @@ if [ -s "$work/names" ]; then
   ${compressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
 else cat >/dev/null; fi`;
 
-/** A link that is there already stays; anything else of its name is kept beside it. */
+/** A link that is already correct is kept. Anything else at its path is renamed first. */
 const linkEach = `set -u
 ${sharedShell}
 aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }
@@ -240,7 +238,7 @@ while [ $# -gt 0 ]; do
   esac || exit 255
 done`;
 
-/** Makes the links of `linksList`, which comes on standard input, and gives its folders the policy's SELinux label. */
+/** Creates the links in `linksList`, read from stdin, and gives the folders in it their default SELinux label. */
 export const linksScript = (root: RestoreRoot): string =>
   `${sh`root=${root}; export root; each=${linkEach}`}\n${forEach(6, "each")}`;
 

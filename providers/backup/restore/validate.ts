@@ -1,29 +1,29 @@
-/** Whether an archive may be restored at all. Nothing in it is trusted: it came from a host, and may be altered. */
+/** Checks whether an archive is safe to restore. Its content is untrusted: it came from a host and may be altered. */
 import { isInVolumeFolder } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 
 export interface ArchiveFacts {
-  /** As read from the archive itself. */
+  /** The entries as read from the archive itself. */
   readonly entries: readonly ArchiveEntry[];
-  /** Absolute paths that the backup holds; below them, and nowhere else, it may have entries. */
+  /** The absolute paths that were backed up. Entries outside these paths are not allowed. */
   readonly paths: readonly string[];
-  /** What the manifest lists; undefined when there is no manifest. */
+  /** The entries that the manifest lists, or undefined if there is no manifest. */
   readonly listed: readonly ArchiveEntry[] | undefined;
 }
 
-/** Files that the backup itself adds. They are never put back. */
+/** Files that the backup process generates. They are never restored. */
 const addedByBackup: readonly string[] = ["packages.txt", "absent.txt"];
 export const isAddedByBackup = (path: string): boolean => addedByBackup.includes(path);
 
-/** It belongs to a pod's volume: it is never restored, so it may be anything, even a pipe. */
+/** Entries in a pod's volume are never restored, so they may be of any type, even a pipe. */
 export const isVolumeEntry = ({ path }: Pick<ArchiveEntry, "path">): boolean =>
   isInVolumeFolder(path) && !path.split("/").includes("..");
 
-/** A name that is no UTF-8 lost its bytes when it was read: it can be reported, but the file cannot be put back. */
+/** A name that is not valid UTF-8 loses bytes when it is decoded, so the file can be reported but not restored. */
 export const isUnreadableName = (path: string): boolean => path.includes("\ufffd");
 
-/** Every reason for which nothing at all of the archive is put back; empty = none. Names in them are safe to show. */
+/** Lists every reason to reject the whole archive. File names in the messages are escaped. */
 export function archiveObjections(archive: ArchiveFacts): string[] {
   const entries = withoutSelfLinks(archive.entries);
   const kinds = new Map(entries.map((entry) => [entry.path, entry.type]));
@@ -57,7 +57,7 @@ function entryObjections(entry: ArchiveEntry, paths: readonly string[], kinds: R
   return above === undefined ? [] : [`below ${escapeControls(above)}, which is no folder in this archive`];
 }
 
-/** A path that nested backup paths bring twice is harmless, unless the two are not the same. */
+/** Nested backup paths can include a file twice. That is harmless unless the two entries differ. */
 function doubleObjections(entries: readonly ArchiveEntry[]): string[] {
   const first = new Map<string, string>();
   return entries.flatMap((entry) => {
@@ -87,7 +87,7 @@ function countOf(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> 
   return counts;
 }
 
-/** Everything that must be equal, in one text. */
+/** Joins all fields that must match into one string. */
 function comparableText(entry: ArchiveEntry): string {
   return [
     entry.path,

@@ -1,4 +1,4 @@
-/** The archives of a host on this machine that hold a certificate authority, verified; the newest first. */
+/** Finds a host's local archives that contain a CA, verified and sorted newest first. */
 import { join } from "node:path";
 import { z } from "zod";
 import { type ArchivedCa, authorityPlaces } from "../../cluster/archive/archived-ca.ts";
@@ -26,11 +26,7 @@ const manifest = z.object({
   stored: z.object({ sha256, bytes: z.number() }).optional(),
 });
 
-/**
- * Only archives whose file is what the manifest says. The walk ends where every authority that any manifest speaks of
- * was found.
- * @param folder of all archives; those of a host are in the one of its name
- */
+/** Returns only archives that match their manifests. Stops once every CA that any manifest lists has been found. */
 export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedCa[]> {
   const archives = await tarArchivesIn(join(folder, host));
   const read = await Promise.all(archives.map((archive) => readAuthorityArchive(archive, host)));
@@ -50,7 +46,7 @@ export async function archivedAuthorities(folder: string, host: string): Promise
   return verified;
 }
 
-/** Reads an archive's manifest; undefined if it is another host's, or lists no certificate authority. */
+/** Reads an archive's manifest. Returns undefined if it belongs to another host or lists no CA. */
 async function readAuthorityArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
   const parsed = manifest.safeParse(await readManifest(archive));
   if (!parsed.success || parsed.data.host !== host) return undefined;

@@ -1,4 +1,4 @@
-/** Copies the backup that a host has just made, proves the copy, and gives both their final names. */
+/** Downloads a backup that a host has just created, verifies the copy, and gives both files their final names. */
 import { join } from "node:path";
 import type { StoredFile } from "../../engine/lifecycle/probes.ts";
 import type { BackupKind, BackupPlace } from "../../formats/backup-names.ts";
@@ -10,9 +10,9 @@ import { type ReceivedFile, receiveFile } from "./receive.ts";
 import { sealOnHost, storedBackup } from "./verify-copy.ts";
 
 /**
- * @param there size and hash as the host has them
- * @param prove proves the copy, and returns further fields for its manifest; when it throws, the copy is discarded
- * @throws RemoteError as `receiveFile`, and when the bytes are not those announced; what `prove` throws
+ * @param onHost the file's size and hash on the host
+ * @param verify checks the copy and returns extra fields for its manifest. If it throws, the copy is discarded.
+ * @throws RemoteError as `receiveFile` does, or if the size or hash differs; any error from `verify`
  */
 export async function fetchBackup(
   host: RemoteHost,

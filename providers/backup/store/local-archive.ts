@@ -1,16 +1,13 @@
-/** Archives on this machine: hashed, counted, with the manifest beside them. Everything is 0600 in 0700. */
+/** Reads, hashes and writes local archives and their manifests. Files have mode 0600, and folders 0700. */
 import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ArchiveState, StoredFile } from "../../engine/lifecycle/probes.ts";
 
-/** Archives up to so many bytes are hashed to detect a change; larger ones are compared by size. */
+/** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const hashedUpTo = 256 * 1024 * 1024;
 
-/**
- * Whether an archive is still what was recorded (sha256 up to 256 MiB, above that the size).
- * @throws what the file system says when it cannot be read for another reason than its absence
- */
+/** Checks an archive against its record. @throws any file system error other than a missing file */
 export async function archiveState(record: StoredFile): Promise<ArchiveState> {
   const { sha256, bytes } = record.stored ?? record;
   const stats = await lstat(record.archive).catch((error: unknown) => {
@@ -23,10 +20,10 @@ export async function archiveState(record: StoredFile): Promise<ArchiveState> {
   return bytes > hashedUpTo || (await hashFile(record.archive)) === sha256 ? "there" : "altered";
 }
 
-/** What was hashed once in this process is not hashed again as long as size, time and inode are the same. */
+/** Caches hashes, so that a file is not hashed again while its size, timestamps and inode are unchanged. */
 const knownHashes = new Map<string, string>();
 
-/** The stored file, encrypted or not, still has the size and hash that its manifest gives. */
+/** Checks that the stored file, encrypted or not, still has the size and hash that its manifest lists. */
 export async function isUnaltered(candidate: Readonly<StoredFile>, trusting = true): Promise<boolean> {
   const wanted = candidate.stored ?? candidate;
   const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
@@ -38,7 +35,7 @@ export async function isUnaltered(candidate: Readonly<StoredFile>, trusting = tr
   return hash === wanted.sha256;
 }
 
-/** The recorded files that are gone or altered, one line each. */
+/** Returns one message for each recorded file that is missing or altered. */
 export async function lostBackups(
   records: readonly StoredFile[],
   remedy: string,
@@ -52,7 +49,7 @@ export async function lostBackups(
     .map(({ record, state }) => `${record.archive} is ${state}: ${remedy}`);
 }
 
-/** A file's sha256, hexadecimal. One buffer is reused: a stream would leave as much garbage as the file is long. */
+/** Returns a file's SHA-256 in hex. It reuses one buffer, as a stream would allocate as much as the file's size. */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash("sha256");
   const buffer = Buffer.allocUnsafe(1 << 20);
@@ -68,19 +65,19 @@ export async function hashFile(path: string): Promise<string> {
   }
 }
 
-/** A folder that only its owner enters, made with those above it if need be. */
+/** Creates a folder, and any missing parents, that only its owner can access. */
 export async function makePrivateFolder(path: string): Promise<void> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, 0o700);
 }
 
-/** Bytes free below a folder. @throws what the file system says when it is not there */
+/** Returns the free disk space of a folder's file system. @throws if the folder does not exist */
 export async function freeBytes(folder: string): Promise<number> {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
 }
 
-/** The same for a folder that may not be there yet; undefined when the file system does not tell. */
+/** Like `freeBytes`, for a folder that may not exist yet. Returns undefined if the space cannot be determined. */
 export async function freeBytesFor(folder: string): Promise<number | undefined> {
   try {
     return await freeBytes(folder);
@@ -89,15 +86,11 @@ export async function freeBytesFor(folder: string): Promise<number | undefined> 
   }
 }
 
-/** The manifest's place: beside its archive. */
 export function manifestPath(archive: string): string {
   return `${archive}.json`;
 }
 
-/**
- * Writes it whole or not at all.
- * @param before what must happen before the manifest gets its name: it says that its archive is complete
- */
+/** Writes a manifest atomically. `beforeRename` runs before it appears, as a manifest marks its archive complete. */
 export async function writeManifest(archive: string, content: object, before: () => Promise<void>): Promise<void> {
   const path = manifestPath(archive);
   const part = `${path}.part`;
@@ -113,7 +106,7 @@ export async function writeManifest(archive: string, content: object, before: ()
   await rename(part, path);
 }
 
-/** A value that is JSON text already. */
+/** A value that is already serialized as JSON. */
 export class RawJson {
   readonly json: string;
   constructor(json: string) {
@@ -122,14 +115,14 @@ export class RawJson {
 }
 const jsonOf = (value: unknown): string => (value instanceof RawJson ? value.json : JSON.stringify(value));
 
-/** JSON for people, in pieces: one line a key, and one line an element where there are many. */
+/** Yields readable JSON in chunks, with one line per key and one line per array element. */
 function* inLines(content: object): Iterable<string> {
   const shown = Object.entries(content).filter(([, value]) => value !== undefined);
   for (const [at, [key, value]] of shown.entries()) {
     yield `${at === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
     if (!Array.isArray(value) || value.length === 0) yield jsonOf(value);
     else {
-      // a thousand at a time: a write for each of 20 000 entries would take longer than the copy
+      // Write 1,000 entries at a time, because one write for each of 20,000 entries would take longer than the copy.
       for (let n = 0; n < value.length; n += 1000)
         yield `${n === 0 ? "[" : ","}\n    ${value
           .slice(n, n + 1000)
@@ -141,10 +134,10 @@ function* inLines(content: object): Iterable<string> {
   yield "\n}\n";
 }
 
-/** Bytes; a master's manifest lists some ten thousand files. */
+/** The limit is high because a master's manifest lists roughly ten thousand files. */
 const largestManifest = 256 * 1024 * 1024;
 
-/** The manifest's content; undefined when it is missing, no JSON, or too large. */
+/** Returns the parsed manifest, or undefined if it is missing, is not JSON, or is too large. */
 export async function readManifest(archive: string): Promise<unknown> {
   try {
     if ((await lstat(manifestPath(archive))).size > largestManifest) return undefined;
@@ -154,14 +147,14 @@ export async function readManifest(archive: string): Promise<unknown> {
   }
 }
 
-/** Makes a rename outlive a power failure. Not every file system can. */
+/** Makes a rename survive a power failure. Errors are ignored, because not every file system supports this. */
 export async function syncFolderOf(path: string): Promise<void> {
   const folder = await open(dirname(path)).catch(() => undefined);
   await folder?.sync().catch(() => undefined);
   await folder?.close();
 }
 
-/** Full paths of the tar archives in a host's folder that have a manifest; none where it cannot be read. */
+/** Lists the full paths of the tar archives that have a manifest. The list is empty if the folder is unreadable. */
 export async function tarArchivesIn(folder: string): Promise<string[]> {
   const files = await readdir(folder).catch(() => []);
   return files

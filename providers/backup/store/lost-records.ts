@@ -1,21 +1,21 @@
-/** Recorded archives that are gone or altered. Those of hosts that have left cannot be taken again. */
+/** Finds recorded archives that are missing or altered. Those of retired hosts cannot be created again. */
 import type { LocalProbes, StoredFile } from "../../engine/lifecycle/probes.ts";
 import type { StepRecord } from "../../engine/lifecycle/resource-definition.ts";
 import { awaitValues, filterKeys } from "../../formats/collections.ts";
 import { lostBackups } from "./local-archive.ts";
 
-/** By host. */
+/** Keyed by host name. */
 export type ArchiveRecords = Readonly<Record<string, StoredFile>>;
 
-/** The lost archives of one output, one line each. */
+/** The lost archives of one resource output, with one message for each. */
 export interface LostArchives {
-  /** Those that the next `up` takes again. */
+  /** Archives that the next `up` creates again. */
   readonly renewable: string[];
-  /** Those of hosts that have left. */
+  /** Archives of retired hosts, which are lost permanently. */
   readonly final: string[];
 }
 
-/** @param left its keys are the hosts that have left */
+/** @param left an object whose keys are the retired hosts */
 export async function findLostArchives(
   records: ArchiveRecords,
   left: object,
@@ -31,14 +31,11 @@ export async function findLostArchives(
 
 const finalRemedy = "its host has left, so it cannot be taken again, and `up` removes its record";
 
-/** The output `notes`, which the next plan shows. */
+/** Builds the output `notes`, which the next plan shows. */
 export const notesOfLoss = ({ final }: LostArchives): { notes?: string[] } =>
   final.length === 0 ? {} : { notes: final };
 
-/**
- * The records without those whose loss is pending. An update adds the archives that it has taken; any other lost one
- * would be pending again after every refresh.
- */
+/** Drops the records whose loss is in `pending`, so that the loss is not reported again after every refresh. */
 export const withoutLostRecords = (records: ArchiveRecords, pending: readonly string[] = []): ArchiveRecords =>
   filterKeys(records, (_host, { archive }) => !pending.some((line) => line.startsWith(`${archive} is `)));
 

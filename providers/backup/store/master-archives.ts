@@ -1,4 +1,4 @@
-/** Lists a master's archives on this machine, and reads files of one into memory. */
+/** Lists a master's local archives, and reads files from an archive into memory. */
 import { readdir } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -27,11 +27,11 @@ export interface ListedArchive {
   readonly archive: string;
   readonly machineId: string;
   readonly takenAt: string;
-  /** Its files and hard links, absolute. */
+  /** The absolute paths of the archive's files and hard links. */
   readonly listed: readonly string[];
 }
 
-/** The archives in a host's folder that have a master's configuration, the newest first. */
+/** Lists the archives in a host's folder that contain master-config.yaml, newest first. */
 export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
   const all = await Promise.all(
     (await tarArchivesIn(folder)).map(async (archive) => {
@@ -46,7 +46,7 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
   return newestFirst(ofMaster, ({ takenAt }) => Date.parse(takenAt), Date.now());
 }
 
-/** One sentence for each later archive that was not even tried: it has no usable manifest, or a future date. */
+/** Returns a message for each newer archive that was skipped because of an unusable manifest or a future date. */
 export async function skippedArchives(chosen: string): Promise<string[]> {
   const folder = dirname(chosen);
   const newer = backupsAmong(await readdir(folder), folder, basename(folder)).filter(
@@ -66,8 +66,8 @@ export interface ArchivedFile {
 }
 
 /**
- * Reads files of an archive into memory. openshift-ansible makes hard links of many: each becomes a file of its own.
- * @throws Refusal when the archive is altered or cannot be decrypted
+ * Reads files from an archive into memory. Hard links, which openshift-ansible often creates, become separate files.
+ * @throws Refusal if the archive is altered or cannot be decrypted
  */
 export async function readArchivedFiles(
   archive: string,
@@ -78,10 +78,7 @@ export async function readArchivedFiles(
   return { backup, files: await readVerifiedFiles(backup, paths, settings) };
 }
 
-/**
- * `readArchivedFiles` for an archive that is already verified. Each file is still checked against its hash.
- * @param most bytes of the largest file that can be read
- */
+/** Like `readArchivedFiles`, for an archive that is already verified. Each file's hash is still checked. */
 export async function readVerifiedFiles(
   backup: VerifiedBackup,
   paths: readonly string[],

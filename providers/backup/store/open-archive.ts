@@ -1,4 +1,4 @@
-/** Streams an archive of this machine as plain bytes: decrypted if it is an age file, unpacked if it is gzip. */
+/** Opens a local archive as a stream, and decrypts (age) and decompresses (gzip) it as needed. */
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { Readable, pipeline } from "node:stream";
@@ -10,15 +10,15 @@ import { toWebStream } from "../../remote/machine/encryption.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 
 export interface DecryptionOptions {
-  /** Path of an age identity file (`AGE-SECRET-KEY-1…` on a line of its own). */
+  /** The path of an age identity file, which has `AGE-SECRET-KEY-1…` on a line of its own. */
   readonly identityFile?: string | undefined;
-  /** Or the identity itself. */
+  /** The secret key itself, as an alternative to `identityFile`. */
   readonly identity?: string | undefined;
-  /** Whether it is an age file; by default, when its name ends in `.age`. */
+  /** Whether the archive is encrypted. By default, this is true if its name ends in `.age`. */
   readonly encrypted?: boolean;
 }
 
-/** @param identity a file as the configuration or an option names it */
+/** @param identity the identity file's path, from the configuration or a command-line option */
 export const decryptionOptionsFor = (identity: string | undefined): DecryptionOptions =>
   identity === undefined ? {} : { identityFile: expandHome(identity) };
 
@@ -27,8 +27,8 @@ export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
 const isEncrypted = (path: string): boolean => path.endsWith(".age");
 
 /**
- * The bytes that the host packed (`.tar`, `.tar.gz`, `.db`), decrypted where the file here is encrypted.
- * @throws Refusal when it is encrypted and there is no identity, or not the right one
+ * Streams the file as the host created it (`.tar`, `.tar.gz` or `.db`), and decrypts it if necessary.
+ * @throws Refusal if the file is encrypted and the identity is missing or wrong
  */
 export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const stored = createReadStream(path, { highWaterMark: 1 << 18 });
@@ -47,7 +47,7 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
   }
 }
 
-/** age's error for a mistyped identity quotes the secret, so it is not passed on, not even as a cause. */
+/** age's error for a mistyped identity quotes the secret key, so it is not passed on, even as a cause. */
 function decrypterOf(path: string, identity: string, stored: Readable): Decrypter {
   const decrypter = new Decrypter();
   try {
@@ -62,13 +62,13 @@ function decrypterOf(path: string, identity: string, stored: Readable): Decrypte
   return decrypter;
 }
 
-/** The same as a plain tar stream. */
+/** Like `openArchive`, but also decompresses a gzipped tar. */
 export async function plainTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const bytes = await openArchive(path, options);
   return isGzipped(path) ? gunzipped(bytes) : bytes;
 }
 
-/** The unpacked bytes; an error of the source becomes one of this stream. */
+/** Decompresses a stream, and forwards any error from the source. */
 export const gunzipped = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
 
 async function identityIn(path: string, file: string | undefined): Promise<string> {

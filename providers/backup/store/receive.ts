@@ -1,4 +1,4 @@
-/** Streams a host's output into a file of this machine, encrypted if so configured, and names it once proved. */
+/** Streams a host's output into a local file, optionally encrypted. The file gets its final name once verified. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { open, readdir, rename, rm } from "node:fs/promises";
@@ -15,48 +15,47 @@ import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, wri
 import { openArchive } from "./open-archive.ts";
 
 export interface FileDelivery {
-  /** Its standard output is the file. */
+  /** The script that prints the file's content to stdout. */
   readonly script: string;
-  /** As a participle for messages: `copying /backup/…`. */
+  /** The purpose of the transfer in its -ing form, for messages: `copying /backup/…`. */
   readonly what: string;
-  /** Bytes that the host announced. */
+  /** The size in bytes that the host reported in advance. */
   readonly announced: number;
-  /** Final name on this machine, without `.age`; its folder is made 0700. What had the name is replaced. */
+  /** The final local path, without `.age`. Its folder gets mode 0700, and an existing file is replaced. */
   readonly into: string;
   readonly encryption?: Encryption | undefined;
   readonly say: (text: string) => void;
-  /** Gets every plain byte too, and is ended with the last. */
+  /** A stream that also receives all the unencrypted bytes, and is ended after the last one. */
   readonly tap?: Writable;
 }
 
-/** A file that arrived and has no final name yet. */
+/** A downloaded file that still has its temporary name. */
 export interface ReceivedFile {
-  /** Size of the plain bytes, as on the host. */
+  /** The unencrypted size, which is the size on the host. */
   readonly bytes: number;
-  /** Their hash, hexadecimal: read back from the disk, or computed on the way if the file is encrypted. */
+  /** Returns the hash of the unencrypted bytes. It is read back from disk, or computed in transit if encrypted. */
   readonly sha256: () => Promise<string>;
-  /** Final name on this machine. */
+  /** The final local path. */
   readonly archive: string;
   /** Size and hash of the encrypted file, if it is encrypted. */
   readonly stored?: { readonly bytes: number; readonly sha256: string };
-  /** The plain bytes of the file as it lies here. */
+  /** Opens the local file and streams its unencrypted bytes. */
   readonly open: () => Promise<Readable>;
-  /** What the command said on standard error, its last 64 KiB. */
+  /** The last 64 KiB of the command's stderr. */
   readonly said: string;
 }
 
-/** How much more than announced is accepted: a host must not be able to fill this machine's disk. */
+/** The download size is limited, so that a host cannot fill the local disk. */
 const toleratedBytes = (announced: number): number => announced * 1.2 + 65_536;
-/** Bytes that stay free on this machine whatever is announced. */
+/** The local disk space that must always remain free. */
 const reservedBytes = 64 * 2 ** 20;
-/** Bytes after which the free space is looked at again. */
+/** Free disk space is checked again each time this many bytes have arrived. */
 const stride = 32 * 2 ** 20;
 
 /**
- * The file gets its final name only when the command has succeeded and `seal` has returned.
- * @param seal proves what arrived, and returns its manifest; when it throws, the file is discarded
- * @throws RemoteError when the transfer broke, was cut off, or this machine could not write; Refusal when this machine
- *   lacks twice the room; what `seal` throws
+ * The file gets its final name only after the command has succeeded and `verify` has returned.
+ * @param verify checks the download and returns its manifest. If it throws, the file is discarded.
+ * @throws RemoteError if the transfer or a local write fails; Refusal if less than twice the file's size is free
  */
 export async function receiveFile(
   host: RemoteHost,
@@ -80,13 +79,13 @@ export async function receiveFile(
   }
 }
 
-/** `<date>-<run>` of a backup's file, whole or not; undefined for any other name. */
+/** Extracts `<date>-<run>` from the name of a finished or partial backup file. Undefined for any other name. */
 const stampIn = (name: string): string | undefined =>
   /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
 
 /**
- * What a killed run left beside this archive. We hold the cluster's lock, so no other run is still writing these files;
- * this one may be writing others than the archive's own.
+ * Deletes the partial files that a killed run left in this folder. We hold the cluster's lock, so no other run is
+ * writing them. This run's other partial files are kept, because they may still be in use.
  */
 async function removeOldParts(archive: string): Promise<void> {
   const [folder, own] = [dirname(archive), basename(archive)];
@@ -107,11 +106,11 @@ async function checkRoomHere(folder: string, delivery: FileDelivery): Promise<vo
 async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, part: string): Promise<ReceivedFile> {
   const fail = (seen: string, remedy: string, cause?: unknown) =>
     new RemoteError({ host: host.name, what: delivery.what, outcome: "failed", seen, remedy, cause });
-  // At least 1 MB/s, and never less than ten minutes.
+  // The timeout assumes at least 1 MB/s, and is never less than ten minutes.
   const options = { what: delivery.what, deadline: Math.max(600, Math.ceil(delivery.announced / 1e6)), idle: 120 };
   const { stdout, done } = await host.stream(delivery.script, options);
   const { encryption } = delivery;
-  // a plain copy is hashed from the disk later; an encrypted one has to be hashed on the way
+  // An unencrypted copy is hashed from disk later. An encrypted copy has to be hashed in transit.
   const plain = meter(encryption !== undefined);
   const kept = meter(true);
   const progress = everyFewSeconds(delivery, host.name);
@@ -139,11 +138,11 @@ async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, p
   }
   const stream = encryption === undefined ? watched() : kept.through(encryptBytes(watched(), encryption));
   const writing = writeFile(part, stream).finally(() => stdout.destroy());
-  // The writer's error counts first: when writing fails, the host's command fails only because nobody reads on.
+  // A local write error takes priority, because the host's command then fails only for lack of a reader.
   const [written, ending] = await Promise.allSettled([writing, done]);
   if (written.status === "rejected" || ending.status === "rejected" || ending.value.code !== 0)
     delivery.tap?.destroy(new Error("the transfer broke"));
-  // but what the host says of its own failure says more than that the stream ended
+  // However, the host's own error is more useful than a write error that only says that the stream ended.
   if (ending.status === "fulfilled" && ending.value.code !== 0 && isHostsEnd(written))
     throw new RemoteError({
       host: host.name,
@@ -168,15 +167,15 @@ async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, p
   return { bytes: plain.bytes(), sha256, archive, ...stored, open: opened, said: ending.value.stderr };
 }
 
-/** Writing did not fail, or only because its source ended. */
+/** Checks that the write succeeded, or failed only because the host's stream ended. */
 const isHostsEnd = (written: PromiseSettledResult<void>): boolean =>
   written.status === "fulfilled" ||
   written.reason instanceof RemoteError ||
   (written.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
 
 /**
- * Writes a new file, 0600, to the disk, from two blocks in turn: while one is written, the other is filled. So the
- * pieces that SSH brings, 32 KiB each, can be freed at once by a minor garbage collection.
+ * Writes a new file (mode 0600) with two alternating buffers: one is filled while the other is written. This lets a
+ * minor garbage collection free the 32 KiB chunks from SSH immediately.
  */
 async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, "wx", 0o600);
@@ -186,7 +185,7 @@ async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promi
   const flush = async () => {
     await last;
     last = file.appendFile(block.subarray(0, filled));
-    // handled here too, in case that nothing awaits it any more
+    // This prevents an unhandled rejection if the promise is never awaited.
     last.catch(() => undefined);
     [block, other] = [other, block];
     filled = 0;
@@ -210,13 +209,13 @@ async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promi
 }
 const blockSize = 1 << 20;
 
-/** Whether the reader of the tap is ready for more. */
+/** Writes a chunk to the tap, and returns whether its reader is ready for more. */
 function isTaken(tap: Writable, chunk: Uint8Array): boolean {
   if (tap.destroyed) throw tap.errored ?? new Error("nobody reads the archive any more");
   return tap.write(chunk);
 }
 
-/** Waits until the tap's reader is ready for more. @throws when the reader has given up */
+/** Waits until the tap's reader is ready for more. @throws if the reader has stopped */
 async function roomIn(tap: Writable): Promise<void> {
   const over = new AbortController();
   try {
@@ -231,7 +230,7 @@ async function roomIn(tap: Writable): Promise<void> {
   }
 }
 
-/** Counts, and hashes where that is wanted. */
+/** Counts bytes, and also hashes them if `hashing` is true. */
 function meter(hashing: boolean) {
   const hash = createHash("sha256");
   let bytes = 0;
@@ -248,7 +247,7 @@ function meter(hashing: boolean) {
   return { take, through, bytes: () => bytes, sha256: () => hash.digest("hex") };
 }
 
-/** Says how far it is, every five seconds at most. */
+/** Returns a function that reports progress, at most once every five seconds. */
 function everyFewSeconds(delivery: FileDelivery, hostName: string): (size: number) => void {
   let last = performance.now();
   return (size) => {
@@ -261,15 +260,15 @@ function everyFewSeconds(delivery: FileDelivery, hostName: string): (size: numbe
   };
 }
 
-/** As one reads sizes: `0.3 MB`, `120 MB`. */
+/** Formats a size in bytes as `0.3 MB` or `120 MB`. */
 export function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(bytes < 9.95e6 ? 1 : 0)} MB`;
 }
 
 /**
- * The buffers of ssh2 lie outside V8's heap, and V8 lets 64 MiB of them gather before it frees any: more than a copy
- * may take. A minor garbage collection now and then, of about a millisecond, keeps that low. Node has no public call
- * for it; where the flag does not work, nothing happens.
+ * ssh2's buffers are outside the V8 heap, and V8 lets 64 MiB of them accumulate, which is more than a download may use.
+ * An occasional minor garbage collection (about 1 ms) prevents that. Node has no public API for it, so nothing happens
+ * if the flag does not work.
  */
 type Collector = (options: { type: "minor" }) => void;
 
@@ -286,10 +285,9 @@ function collector(): Collector {
 }
 const collectGarbage = collector();
 
-/** Bytes between two collections. */
 const bytesBetween = 4 * 2 ** 20;
 
-/** Call the result with the size of each buffer that was used. */
+/** Returns a function to call with the size of each used buffer. It triggers a garbage collection periodically. */
 function memorySweeper(): (bytes: number) => void {
   let passed = 0;
   return (bytes) => {

@@ -1,4 +1,4 @@
-/** Removes expired backups, on this machine and on the hosts. Files with names of another form are never touched. */
+/** Deletes expired backups, locally and on the hosts. Files that are not named like backups are never touched. */
 import { rm } from "node:fs/promises";
 import { posix } from "node:path";
 import { z } from "zod";
@@ -12,14 +12,14 @@ import { manifestPath, readManifest } from "./local-archive.ts";
 import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
 
 export interface PruneOptions extends RetentionPolicy {
-  /** The folder of all backups on this machine. */
+  /** The local backup folder. */
   readonly archive: string;
-  /** The same on the hosts. */
+  /** The backup folder on the hosts. */
   readonly directory: string;
   /** Called only for hosts that have a file in this run's set. */
   readonly host: (name: string) => RemoteHost;
   readonly say: (text: string) => void;
-  /** Reports what an administrator has to look into. */
+  /** Reports a problem that an administrator needs to investigate. */
   readonly warn: (text: string) => void;
 }
 
@@ -37,7 +37,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
   warnOfUncounted(local, options);
   for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
     if (!hasManifestSize) continue;
-    // The archive goes first: without its manifest it would never be removed.
+    // Delete the archive first, because an archive without a manifest would never be deleted.
     await rm(archive, { force: true });
     await rm(manifestPath(archive), { force: true });
     options.say(`removed ${archive}`);
@@ -56,8 +56,9 @@ async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | und
 }
 
 /**
- * Two stacks of a project share `./backups` by default, and one must never remove the other's snapshots. A set is ours if
- * it has a host or etcd's cluster id in common with this run's: hosts get replaced, and a restore changes the id.
+ * Two stacks of a project share `./backups` by default, and must not delete each other's snapshots. A set is ours if it
+ * shares a host or the etcd cluster id with this run. Either is enough: hosts get replaced, and a restore changes the
+ * id.
  */
 async function ofThisCluster(
   stored: readonly ListedBackup[],
@@ -81,7 +82,7 @@ async function ofThisCluster(
   return own;
 }
 
-/** Leaves out the old archives of retired hosts: they neither count nor expire, so they need not be read. */
+/** Excludes the old archives of retired hosts. They neither count nor expire, so they do not need to be read. */
 function relevantFiles(stored: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
   const series = new Set(current.map(seriesOf));
   const withSnapshot = new Set(stored.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
@@ -104,8 +105,8 @@ function warnOfUncounted(local: readonly CheckedBackup[], { current, now, archiv
 }
 
 /**
- * A host's copy was verified when it got its name, and is not read again: that would load etcd's disk every night. It
- * counts unless its size has changed, or the copy on this machine is damaged.
+ * A host's copy was verified when it was created, and is not read again, as that would load etcd's disk every night. It
+ * counts as verified unless its size has changed or the local copy is damaged.
  */
 async function listCopies(
   host: RemoteHost,
@@ -135,7 +136,7 @@ async function listCopies(
 const parseSizes = (stdout: string): Map<string, number> =>
   new Map([...stdout.matchAll(/(?<=^|\0)(\d{1,15}) ([^\0]+)\0/g)].map(([, bytes, name = ""]) => [name, Number(bytes)]));
 
-/** So many paths fit into one command. */
+/** The number of paths that fit in one command. */
 const removedAtOnce = 100;
 
 async function removeCopies(host: RemoteHost, expired: readonly BackupCopy[], options: PruneOptions): Promise<void> {

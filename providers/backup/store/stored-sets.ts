@@ -1,4 +1,4 @@
-/** The backups that lie on this machine, whoever took them. */
+/** Lists and verifies the local backups, regardless of which run created them. */
 import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
@@ -20,7 +20,7 @@ const namesIn = (folder: string): Promise<string[]> =>
     },
   );
 
-/** @param archive the folder of all backups @throws Refusal when it is there and cannot be read */
+/** @param archive the local backup folder @throws Refusal if the folder exists but cannot be read */
 export async function storedBackups(archive: string): Promise<ListedBackup[]> {
   const hosts = (await namesIn(archive)).filter(isHostName);
   const each = hosts.map(async (host) => backupsAmong(await namesIn(join(archive, host)), join(archive, host), host));
@@ -29,7 +29,7 @@ export async function storedBackups(archive: string): Promise<ListedBackup[]> {
 
 const hashAndSize = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });
 
-/** What the manifest of every kind of backup has. */
+/** The fields that the manifests of all kinds of backup have in common. */
 export const storedFileSchema = hashAndSize.extend({
   path: z.string(),
   takenAt: z.iso.datetime(),
@@ -37,15 +37,15 @@ export const storedFileSchema = hashAndSize.extend({
 });
 
 export interface CheckedBackup extends ListedBackup {
-  /** Its hash is the one in its manifest. */
+  /** True if the file's hash matches its manifest. */
   readonly verified: boolean;
-  /** False for a file that has no manifest or another size: somebody else may have put it there. */
+  /** False if the file has no manifest or a different size. Such a file may not have been created by this program. */
   readonly hasManifestSize: boolean;
-  /** Its size without encryption, according to its manifest. */
+  /** The unencrypted size, according to the manifest. */
   readonly plainBytes: number | undefined;
 }
 
-/** Reads the files one after the other, whatever their size, and compares each with its manifest. */
+/** Hashes the files one at a time, regardless of their size, and compares each with its manifest. */
 export async function checkBackups(files: readonly ListedBackup[]): Promise<CheckedBackup[]> {
   const checked: CheckedBackup[] = [];
   for (const file of files) {
@@ -59,10 +59,7 @@ export async function checkBackups(files: readonly ListedBackup[]): Promise<Chec
   return checked;
 }
 
-/**
- * For each of these masters, the time of the newest complete set that contains it. Only verified files count.
- * @returns host → milliseconds since the epoch
- */
+/** Returns, for each master, the time (in epoch milliseconds) of the newest complete, verified set that has it. */
 export async function lastCompleteBackups(
   archive: string,
   masters: readonly string[],
@@ -80,10 +77,10 @@ export async function lastCompleteBackups(
 }
 
 /**
- * What stands for a recorded backup that is gone or altered: the newest later one that is as its manifest says.
- * @param kind a snapshot may be of any member; the others are of the same host
- * @param schema the fields that are wanted of its manifest
- * @param parts further files that belong to the recorded one
+ * If a recorded backup is missing or altered, finds a replacement: the newest later backup that matches its manifest. A
+ * snapshot can come from any etcd member, but other kinds must come from the same host.
+ * @param schema the fields to read from the replacement's manifest
+ * @param parts additional files that belong to the recorded backup
  */
 export async function successorOfLost<T extends z.infer<typeof storedFileSchema>>(
   recorded: StoredFile,

@@ -1,4 +1,4 @@
-/** Lists a tar archive in one pass, without unpacking: names, kinds, owners, modes, and every file's sha256. */
+/** Lists a tar archive in one pass, without extracting it: names, types, owners, modes and each file's SHA-256. */
 import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -8,27 +8,25 @@ import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** More entries than any master has; a hostile archive may not fill this machine's memory. */
+/** This is more than any master has. The limit keeps a malicious archive from exhausting local memory. */
 const mostEntries = 1_000_000;
-/** Sparse files up to so many bytes, holes included, are hashed; larger ones are listed without a hash. */
+/** Sparse files up to this size in bytes, including holes, are hashed. Larger ones are listed without a hash. */
 const mostSparse = 2 ** 36;
-/** Bytes of a captured file. */
 const mostCaptured = 4096;
 
 export interface EntryListener {
-  /** Called in the archive's order. */
+  /** Called for each entry, in archive order. */
   readonly each: (entry: ArchiveEntry) => void;
-  /** Chooses the files whose first 4 KiB are passed to `captured`. */
+  /** Selects the files whose content is passed to `captured`. */
   readonly capture?: (path: string) => boolean;
-  /** Bytes in place of those 4 KiB. */
+  /** The maximum bytes to capture from each file, by default 4 KiB. */
   readonly most?: number;
   readonly captured?: (path: string, text: string) => void;
 }
 
 /**
- * Reads a plain (not compressed) tar stream to its end. A name that is no UTF-8 has U+FFFD in it; the archive keeps its
- * bytes.
- * @throws Error of tar-stream when it is cut off or no tar; Refusal for more than a million entries
+ * Reads an uncompressed tar stream to its end. In file names, bytes that are not valid UTF-8 appear as U+FFFD.
+ * @throws tar-stream's Error if the stream is truncated or is not a tar; Refusal for more than a million entries
  */
 export async function readEntries(plain: Readable, reading: EntryListener): Promise<void> {
   const extract = tar.extract();
@@ -90,8 +88,8 @@ async function plainBody(body: AsyncIterable<Buffer>, take: (chunk: Buffer) => v
 }
 
 /**
- * GNU tar's sparse format 1.0: the data begins with a map in decimal lines (how many pieces, then offset and size of
- * each), filled up to whole blocks; then the pieces. Says whether the whole file, holes as zeros, went to `take`.
+ * Reads GNU tar's sparse format 1.0: a map of decimal lines (the number of pieces, then each offset and size), padded
+ * to whole blocks, and then the pieces. Returns whether the whole file, with holes as zeros, was passed to `take`.
  */
 async function sparseBody(
   body: AsyncIterable<Buffer>,
@@ -145,7 +143,7 @@ async function sparseBody(
 }
 const zeroBlock = Buffer.alloc(1 << 22);
 
-/** The map's numbers and where the data begins; undefined as long as it is not whole. */
+/** Parses the sparse map and the offset at which the data starts. Returns undefined until the map is complete. */
 function sparseMap(head: Buffer): { map: number[]; end: number } | undefined {
   const lines = head.toString("latin1").split("\n");
   const pieces = Number(lines[0]);

@@ -1,4 +1,4 @@
-/** Compares the two copies of a backup, and gives the host's its final name. */
+/** Compares the two copies of a backup, and gives the host's copy its final name. */
 import { type ArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardScript, sealScript, verifyScript } from "../../cluster/archive/shell.ts";
 import type { StoredFile } from "../../engine/lifecycle/probes.ts";
@@ -8,15 +8,10 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { ReceivedFile } from "./receive.ts";
 
-/**
- * Gives the host's copy its final name when it has the same bytes as ours. Both are read back from disk, at the same
- * time.
- * @returns the sha256 of both
- * @throws RemoteError when they are not the same bytes
- */
+/** If both copies have the same SHA-256, renames the host's copy and returns the hash. @throws RemoteError if not */
 export async function sealOnHost(host: RemoteHost, arrival: ReceivedFile, place: BackupPlace): Promise<string> {
   const what = `verifying ${place.path}`;
-  // at least 100 MB/s for the hash, and never less than two minutes
+  // The timeout assumes that hashing runs at 100 MB/s or more, and is never less than two minutes.
   const deadline = Math.max(120, Math.ceil(arrival.bytes / 1e8));
   const [here, verified] = await Promise.all([arrival.sha256(), host.run(verifyScript(place), { what, deadline })]);
   const there = parseAnswer(host, what, () => parseSizeAndHash(verified.stdout));
@@ -32,7 +27,7 @@ export async function sealOnHost(host: RemoteHost, arrival: ReceivedFile, place:
   return here;
 }
 
-/** What the state and the manifest keep of a backup that has its final names. */
+/** Builds what the state and the manifest store about a finished backup. */
 export const storedBackup = (
   place: BackupPlace,
   { archive, stored, bytes }: Omit<ReceivedFile, "sha256">,
@@ -45,7 +40,7 @@ export const storedBackup = (
   ...(stored === undefined ? {} : { stored }),
 });
 
-/** The archive here must hold what was counted there. @throws RemoteError */
+/** Checks that the local archive has as many entries as were counted on the host. @throws RemoteError */
 export function checkCounts(
   host: RemoteHost,
   place: BackupPlace,
@@ -62,7 +57,7 @@ export function checkCounts(
   });
 }
 
-/** Does the work. When it fails, the unfinished backup is removed from the host, if that can be reached. */
+/** Runs `work`. If it fails, deletes the unfinished backup from the host, provided that the host is reachable. */
 export async function orDiscard<T>(host: RemoteHost, place: BackupPlace, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
@@ -74,7 +69,7 @@ export async function orDiscard<T>(host: RemoteHost, place: BackupPlace, work: (
   }
 }
 
-/** What the host printed, or an error that names host and step. */
+/** Runs `parse`, and converts a Refusal to a RemoteError that identifies the host and the action. */
 export function parseAnswer<T>(host: RemoteHost, what: string, parse: () => T): T {
   try {
     return parse();

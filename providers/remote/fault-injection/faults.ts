@@ -1,39 +1,38 @@
 /**
- * Faults on purpose, as `OPENSHIFT_MASTERS_FAULT` names them: `<resource>:<step>:<before|in|after>:<kind>`, several
- * joined by commas. The step is its number among those that are left, or what it does (`remove-member`).
+ * Parses `OPENSHIFT_MASTERS_FAULT`, a comma-separated list of `<resource>:<step>:<before|in|after>:<kind>`. The step is
+ * given by its number among the pending steps, or by its action (`remove-member`).
  */
 import { Refusal } from "../../formats/text/refusal.ts";
 
 const phases = ["before", "in", "after"] as const;
 
-/** `before` the step, `in` it (its first command that changes something), or `after` it was proved. */
+/** `before` the step starts, `in` its first command that changes something, or `after` the step was verified. */
 export type FaultPhase = (typeof phases)[number];
 
 const always = { phases, why: "" };
 const sent = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
 
-/** When each can happen, and why not at another time. */
+/** For each kind of fault: the phases in which it can occur, and why it cannot occur in the other phases. */
 const faultRules = {
-  /** pulumi dies by SIGKILL; its provider stays. */
+  /** The pulumi process is killed with SIGKILL. Its provider keeps running. */
   "kill-engine": always,
-  /** The process that carries the steps out dies by SIGKILL; pulumi stays. */
+  /** The provider, which runs the steps, is killed with SIGKILL. The pulumi process keeps running. */
   "kill-provider": always,
   /** The TCP connection to the step's host is destroyed. */
   "drop-link": always,
-  /** The host has done what it was told, and its answer does not come. */
+  /** The host runs the command, but its response never arrives. */
   "lose-answer": sent("no command was sent whose answer could get lost"),
-  /** `in`: the host's command ends with 1 before it does anything; else the step itself throws. */
+  /** In the phase `in`, the command exits with 1 before it does anything. In other phases, the step throws. */
   fail: always,
-  /** The command does nothing on the host, and does not end: its deadline has to end it. */
+  /** The command does nothing on the host, and hangs until its deadline. */
   hang: sent("no command was sent that could hang"),
-  /** No command of the step gets another byte into a file of its host. */
+  /** Every further write of this step to a file on its host fails. */
   "disk-full": sent("nothing is written"),
 } as const satisfies Readonly<Record<string, { readonly phases: readonly FaultPhase[]; readonly why: string }>>;
 
 export type FaultKind = keyof typeof faultRules;
 export const faultKinds = Object.keys(faultRules) as FaultKind[];
 
-/** The phases in which a kind is something that can happen. */
 export const phasesOf = (kind: FaultKind): readonly FaultPhase[] => faultRules[kind].phases;
 
 export interface Fault {
@@ -43,15 +42,15 @@ export interface Fault {
   readonly kind: FaultKind;
 }
 
-/** Where the run is. */
+/** Identifies the step that is currently running. */
 export interface FaultPoint {
   readonly resource: string;
-  /** From 1, among the steps that were left when the resource began. */
+  /** The step's position, starting at 1, among the steps that were pending when the resource started. */
   readonly number: number;
   readonly does: string;
 }
 
-/** @throws Refusal quoting what is not understood, or cannot happen */
+/** @throws Refusal if an entry is malformed, or its kind cannot occur in its phase */
 export const faultsFrom = (text: string): Fault[] =>
   text
     .split(",")
@@ -75,7 +74,7 @@ function faultFrom(text: string): Fault {
   return { resource, step, phase, kind };
 }
 
-/** The fault that is due there; `*` fits every resource. */
+/** Finds the fault that is configured for this step and phase. The resource `*` matches every resource. */
 export const faultAt = <F extends Fault>(faults: readonly F[], at: FaultPoint, phase: FaultPhase): F | undefined =>
   faults.find(
     (fault) =>
@@ -84,19 +83,18 @@ export const faultAt = <F extends Fault>(faults: readonly F[], at: FaultPoint, p
       (fault.step === String(at.number) || fault.step === at.does),
   );
 
-/** Seconds after which a command that hangs on purpose is ended, whatever its own deadline. */
+/** An injected hang is stopped after this many seconds, even if the command's own deadline is longer. */
 const longestHang = 3;
 
-/** A script, and the seconds in which it has to end. */
+/** A script and its timeout in seconds. */
 export interface TimedScript {
   readonly script: string;
   readonly deadline: number;
 }
 
-/** Kinds that change the command itself, before it is sent. */
+/** The faults that are injected by modifying the command before it is sent. */
 export const commandFaults = ["fail", "hang", "disk-full"] as const satisfies readonly FaultKind[];
 
-/** The command as the fault makes it. */
 export function faultyCommand(kind: (typeof commandFaults)[number], { script, deadline }: TimedScript): TimedScript {
   switch (kind) {
     case "fail":
@@ -104,7 +102,7 @@ export function faultyCommand(kind: (typeof commandFaults)[number], { script, de
     case "hang":
       return { script: "exec sleep 86400", deadline: Math.min(deadline, longestHang) };
     case "disk-full":
-      // with the signal ignored, a write fails as on a full disk, though with EFBIG instead of ENOSPC
+      // With SIGXFSZ ignored, a write fails as it does on a full disk, although with EFBIG instead of ENOSPC.
       return { script: `trap '' XFSZ; ulimit -f 0\n${script}`, deadline };
   }
 }

@@ -1,4 +1,4 @@
-/** Injects the faults of `OPENSHIFT_MASTERS_FAULT` at an exact point of a run: once each, and only in a lab. */
+/** Injects the faults listed in `OPENSHIFT_MASTERS_FAULT`. Each fault occurs once, and only in a lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync, readdirSync } from "node:fs";
 import {
@@ -15,38 +15,33 @@ import {
 
 let faults: Fault[] = [];
 
-/** A fault strikes the host that the step is about, not a load balancer that the step also uses. */
+/** A fault affects only the step's own host, not a load balancer that the step also uses. */
 interface HostFaultPoint extends FaultPoint {
   readonly host: string;
 }
 
-/** A step under way. */
 interface StepUnderWay {
   readonly point: HostFaultPoint;
-  /** Nothing gets into a file of its host any more. */
+  /** True after a `disk-full` fault, which also affects all later commands of the step. */
   full: boolean;
 }
 const stepUnderWay = new AsyncLocalStorage<StepUnderWay>();
 
-/** What can befall a command once it was sent. */
 const faultsOnceSent = [
   "kill-engine",
   "kill-provider",
   "drop-link",
   "lose-answer",
 ] as const satisfies readonly FaultKind[];
-/** The faults that need no connection, and so can happen on this machine too. */
+/** The faults that need no SSH connection, and so also apply to local commands. */
 export const faultsWithoutLink = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
 
-/** Only in a lab: elsewhere the variable is ignored. @throws Refusal for faults that are not understood */
+/** Loads the faults. Outside a lab the variable is ignored. @throws Refusal if a fault is invalid */
 export function armFaults(isLab: boolean): void {
   faults = isLab ? faultsFrom(process.env["OPENSHIFT_MASTERS_FAULT"] ?? "") : [];
 }
 
-/**
- * Runs a step, with the faults that are due at it.
- * @param cut breaks the connection to the step's host
- */
+/** Runs a step and injects its faults. `disconnect` must break the connection to the step's host. */
 export async function runWithFaults<T>(
   point: HostFaultPoint,
   work: () => Promise<T>,
@@ -64,13 +59,13 @@ async function strikeOutside(point: FaultPoint, phase: "before" | "after", cut: 
   if (kind === "fail") throw new Error(`fault: the step failed on purpose, ${phase} it was done`);
 }
 
-/** The step under way, if the command is its own. */
+/** Returns the running step if `host` is that step's host. */
 function stepOf(host: string): StepUnderWay | undefined {
   const under = stepUnderWay.getStore();
   return under?.point.host === host ? under : undefined;
 }
 
-/** The script and options to send: those given, unless a fault is due. */
+/** Returns the script and options to send. They are unchanged unless a fault is injected into this command. */
 export function withCommandFault<O extends { deadline: number }>(
   host: string,
   script: string,
@@ -85,7 +80,7 @@ export function withCommandFault<O extends { deadline: number }>(
   return [sent.script, { ...options, deadline: sent.deadline }];
 }
 
-/** Called after a changing command was sent; the caller must bring about the fault that is returned. */
+/** Call this after sending a command that changes the host. The caller must simulate the returned fault. */
 export function commandSent(host: string, kinds: readonly FaultKind[] = faultsOnceSent): FaultKind | undefined {
   const under = stepOf(host);
   return under && strike(under.point, "in", kinds);
@@ -98,7 +93,7 @@ function strike<K extends FaultKind>(point: FaultPoint, phase: FaultPhase, kinds
   faults = faults.filter((armed) => armed !== fault);
   console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
   if (fault.kind === "kill-engine") {
-    // gives pulumi time to print the line above, which tests wait for
+    // Give pulumi time to print the line above, because tests wait for it.
     blockFor(300);
     killEngine();
   }
@@ -118,14 +113,14 @@ function threadsOf(pid: number): number {
   }
 }
 
-/** The nearest ancestor of the name `pulumi`. */
+/** Kills the nearest ancestor process named `pulumi`. */
 function killEngine(): void {
   for (let pid = process.ppid; pid > 1;) {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     const [, name, parent] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
-      // its port answers until its last thread has ended, and a quick step would be followed by the next
+      // Its port stays open until its last thread exits. Without this wait, the next step could still start.
       for (let pauses = 0; pauses < 500 && threadsOf(pid) > 1; pauses += 1) blockFor(10);
       return;
     }

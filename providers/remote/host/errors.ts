@@ -1,38 +1,37 @@
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 
 /**
- * What is known about the host after a failure: nothing was sent (`not-done`), the command ran and said no (`failed`),
- * or it was cut off and may have done some of its work, all or none (`unknown`).
+ * What is known about the host after a failure: nothing was done (`not-done`), the command ran and returned an error
+ * (`failed`), or the command was interrupted and may have done all, some or none of its work (`unknown`).
  */
 export type FailureOutcome = "not-done" | "failed" | "unknown";
 
-/** A step harmed its host and may harm the next: the run stops, even where a failed host is left behind. */
+/** A step damaged its host and could damage the next one. The run stops, even if failed hosts are normally skipped. */
 export class FatalHostError extends Error {
   override readonly name = "Harm";
 }
 
-/** The data a RemoteError is made of. */
 export interface RemoteFailure {
   readonly host: string;
-  /** What was attempted, as a participle: `reading haproxy.cfg`. */
+  /** The action that was attempted, in its -ing form: `reading haproxy.cfg`. */
   readonly what: string;
   readonly outcome: FailureOutcome;
-  /** What was seen: `exit 2`, `the connection was lost`. */
+  /** The observed failure: `exit 2`, `the connection was lost`. */
   readonly seen: string;
   readonly remedy?: string | undefined;
   readonly command?: string | undefined;
-  /** Exit code; null = none came. */
+  /** The exit code, or null if none was received. */
   readonly exit?: number | null;
-  /** Output of which the last lines are shown. */
+  /** The command's output. Only its last lines are shown. */
   readonly output?: string | undefined;
-  /** Milliseconds the command ran. */
+  /** How long the command ran, in milliseconds. */
   readonly took?: number | undefined;
   readonly cause?: unknown;
-  /** Values that must not appear anywhere. */
+  /** Values to redact from the error. */
   readonly secrets?: readonly string[] | undefined;
 }
 
-/** Something on a host, or on the way to it, did not work. The message is a sentence, safe to show. */
+/** A failure on a host or on the connection to it. Secrets are redacted, so the message is safe to show. */
 export class RemoteError extends Error {
   override readonly name = "RemoteError";
   readonly host: string;
@@ -41,7 +40,7 @@ export class RemoteError extends Error {
   readonly command: string | undefined;
   readonly exit: number | null;
   readonly lastLines: readonly string[];
-  /** Milliseconds the command ran, as far as it was sent. */
+  /** How long the command ran, in milliseconds. Undefined if it was never sent. */
   readonly took: number | undefined;
 
   constructor(f: RemoteFailure) {
@@ -58,7 +57,7 @@ export class RemoteError extends Error {
   }
 }
 
-/** Among errors that happened together, those whose outcome on the host is unknown. */
+/** Returns the errors with the outcome `unknown`, including those inside an AggregateError. */
 export function unknownOutcomes(error: unknown): readonly RemoteError[] {
   if (error instanceof AggregateError) return error.errors.flatMap(unknownOutcomes);
   return error instanceof RemoteError && error.outcome === "unknown" ? [error] : [];
@@ -77,12 +76,12 @@ function sentence(f: RemoteFailure, clean: (text: string) => string, shown: read
   return shown.length === 0 ? head : `${head}; last lines:\n${shown.map((line) => `  | ${line}`).join("\n")}`;
 }
 
-/** Milliseconds as one reads them: `0.3 s`, `42 s`. */
+/** Formats milliseconds as seconds: `0.3 s`, `42 s`. */
 function readableSeconds(ms: number): string {
   return `${ms < 9950 ? (ms / 1000).toFixed(1) : (ms / 1000).toFixed(0)} s`;
 }
 
-/** Removes the given secrets and PEM private keys. Secrets below 3 characters stay: they are part of many words. */
+/** Removes secrets and PEM private keys. Secrets under 3 characters are kept, as they occur in many words. */
 export function redact(text: string, secrets: readonly string[]): string {
   const longestFirst = secrets.filter((s) => s.length >= 3).sort((a, b) => b.length - a.length);
   return longestFirst
@@ -90,7 +89,7 @@ export function redact(text: string, secrets: readonly string[]): string {
     .replace(/-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?(-----END \1-----|$)/g, "[private key]");
 }
 
-/** The short name of a file or network error: `ENOENT`. */
+/** Returns the code of a file or network error, such as `ENOENT`, or else its message. */
 export function errorCode(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   return "code" in cause && typeof cause.code === "string" ? cause.code : cause.message;

@@ -1,4 +1,4 @@
-/** Files on a host, byte for byte: read with the hash that a later replacement must still find. */
+/** Reads and replaces files on a host, byte for byte. A file is replaced only if its hash is unchanged. */
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
@@ -15,7 +15,7 @@ const bytesOf = (text: string): Buffer => {
   return utf8.toString("utf8") === text ? utf8 : Buffer.from(text, "latin1");
 };
 
-/** The bytes of a file from its text: in the encoding that gives the hash with which it was read. */
+/** Recovers a file's bytes from its text, by choosing the encoding that reproduces the file's hash. */
 export function originalBytes({ text, sha256 }: FileFacts): Buffer {
   for (const encoding of ["utf8", "latin1"] as const) {
     const bytes = Buffer.from(text, encoding);
@@ -24,7 +24,7 @@ export function originalBytes({ text, sha256 }: FileFacts): Buffer {
   return bytesOf(text);
 }
 
-/** A file as it was read; its path is that of the file itself where a link led to it. */
+/** A file read from a host. Symbolic links in its path are resolved. */
 export interface RemoteFile extends FileFacts {
   readonly bytes: Buffer;
 }
@@ -32,9 +32,9 @@ export interface RemoteFile extends FileFacts {
 const absentExit = 94;
 
 /**
- * Reads a file; undefined when there is none (or only a dangling link).
- * @param options.limit bytes, default 4 MiB
- * @throws RemoteError when it is no regular file, is bigger, may not be read, or changed while it was read
+ * Reads a file. Returns undefined if it does not exist or is a dangling link.
+ * @param options.limit the maximum size in bytes, by default 4 MiB
+ * @throws RemoteError if it is not a regular file, is too large, is unreadable, or changed while it was read
  */
 export async function readFile(
   host: RemoteHost,
@@ -43,7 +43,7 @@ export async function readFile(
 ): Promise<RemoteFile | undefined> {
   const limit = options.limit ?? defaultOutputLimit;
   const what = `reading ${path}`;
-  // Room for the resolved path and the hash in front of the content.
+  // The extra 16 KiB are for the resolved path and the hash, which precede the content.
   const run = { what, deadline: 60, limit: limit + 16_384, ok: [0, absentExit] };
   const { code, bytes: answer } = await host.ask(readScript(path, limit), run);
   if (code === absentExit) return undefined;
@@ -62,7 +62,7 @@ export async function readFile(
   return { ...file, bytes };
 }
 
-/** `test -e` cannot tell a missing file from a folder that may not be entered; stat's words can. */
+/** Uses stat's error message, because `test -e` cannot distinguish a missing file from an inaccessible folder. */
 function readScript(path: string, limit: number): string {
   return sh`set -eu
 if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
@@ -81,8 +81,8 @@ cat -- ${path}`;
 }
 
 /**
- * An edited text as bytes, in the encoding `original` was read in: what was not edited comes back unchanged.
- * @throws Refusal when the edit put in a character that encoding does not have
+ * Encodes an edited text in the encoding of `original`, so that the unedited parts keep their exact bytes.
+ * @throws Refusal if the edit added a character that the encoding cannot represent
  */
 export function encodeLike(original: Buffer, text: string): Buffer {
   const encoding = original.equals(Buffer.from(original.toString("utf8"), "utf8")) ? "utf8" : "latin1";
@@ -96,34 +96,33 @@ export function encodeLike(original: Buffer, text: string): Buffer {
 }
 
 export interface Replacement {
-  /** The file; links are followed, the links themselves stay. */
+  /** The file to replace. Symbolic links are followed, and are not replaced themselves. */
   readonly path: string;
-  /** sha256 (hexadecimal) of the content that was read and is to be replaced. */
+  /** The SHA-256 (hexadecimal) that the file must still have. */
   readonly expected: string;
   readonly content: Buffer;
-  /** A script that checks the new file under its temporary name; unless it exits with 0, nothing is replaced. */
+  /** Builds a script that validates the new file at its temporary path. Unless it exits with 0, nothing changes. */
   readonly validate?: (temporary: string) => string;
   /**
-   * Full path where the old file is kept, mode 0600; folders are made. What is already kept there under that name is
-   * not lost: it is renamed to `keepAs.~1~`, `.~2~`, …
+   * The full path for a backup of the old file (mode 0600). Missing folders are created. An existing backup at that
+   * path is renamed to `keepAs.~1~`, `.~2~`, and so on.
    */
   readonly keepAs: string;
-  /** Where the new file is prepared; by default beside the old one. It must be on the same file system. */
+  /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */
   readonly temporaryFolder?: string;
-  /** Full paths of files to remove once the new content was read back; links and folders stay. */
+  /** Full paths of files to delete once the new content is verified. Links and folders are not deleted. */
   readonly remove?: readonly string[];
-  /** The new file gets the old one's time of last modification. */
+  /** Whether the new file keeps the modification time of the old file. */
   readonly keepsTime?: boolean;
-  /** Seconds for the whole, validation included. */
+  /** Timeout in seconds, including validation. */
   readonly deadline: number;
 }
 
 /**
- * Replaces a file's content in one rename: whoever opens it sees the old or the new, whole. Owner, mode, extended
- * attributes and the SELinux label stay. Nothing is renamed unless all bytes arrived, `validate` said yes, and the old
- * file is kept.
- * @throws RemoteError: `not-done` = the file is as it was (changed since it was read, validation said no, …); `unknown`
- *   = the connection was lost or the deadline passed: read the file again
+ * Replaces a file atomically with a rename, and preserves its owner, mode, extended attributes and SELinux label. The
+ * rename happens only after all bytes have arrived, `validate` has passed, and the old file is backed up.
+ * @throws RemoteError with the outcome `not-done` if the file was not replaced (for example, it had changed or
+ * validation failed), or `unknown` after a lost connection or a timeout, in which case read the file again
  */
 export async function replaceFile(host: ScriptRunner, options: Replacement): Promise<void> {
   const what = `replacing ${options.path}`;
@@ -162,7 +161,7 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     remedy,
     command: script,
     exit: code,
-    // a check may quote the line that it does not like
+    // A validator may quote the line that it rejects, and that line could contain a secret.
     output: failed === replaceStops.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
     took,
   });

@@ -3,17 +3,16 @@ import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { RemoteError } from "./errors.ts";
 
-/** How a command is run. */
 export interface CommandOptions {
-  /** What it is for, as a participle for error messages: `reading haproxy.cfg`. */
+  /** The purpose of the command in its -ing form, for error messages: `reading haproxy.cfg`. */
   readonly what: string;
-  /** Seconds it may take once it is sent. Then it is ended, here and on the host. */
+  /** Timeout in seconds, counted from when the command is sent. It is enforced both here and on the host. */
   readonly deadline: number;
-  /** Its standard input, or a function that opens it; /dev/null by default. Never shown in messages. */
+  /** Standard input, or a function that opens it. The default is /dev/null. It is never shown in messages. */
   readonly stdin?: string | Buffer | (() => Readable);
-  /** Bytes of output, both streams together, that are still taken; default 4 MiB. More is an error. */
+  /** The maximum bytes of stdout and stderr together, by default 4 MiB. More output is an error. */
   readonly limit?: number;
-  /** Exit codes that are no error; default [0]. */
+  /** The exit codes that count as success, by default [0]. */
   readonly ok?: readonly number[] | "any";
   /** Values that must not appear in error messages. */
   readonly secrets?: readonly string[];
@@ -24,78 +23,75 @@ export const defaultOutputLimit = 4 * 1024 * 1024;
 export const isAcceptedExit = (code: number, ok: CommandOptions["ok"] = [0]): boolean =>
   ok === "any" || ok.includes(code);
 
-/** What a command gave; the texts are decoded as UTF-8, for show and for parsing ASCII. */
+/** `stdout` and `stderr` are decoded as UTF-8, which is suitable for display and for parsing ASCII. */
 export interface CommandResult {
   readonly code: number;
   readonly stdout: string;
-  /** `stdout` as it came. */
+  /** The raw bytes of `stdout`. */
   readonly bytes: Buffer;
   readonly stderr: string;
-  /** Milliseconds from sending to the end of output. */
+  /** Milliseconds from sending the command to the end of its output. */
   readonly took: number;
 }
 
 export interface StreamOptions {
   readonly what: string;
-  /** Seconds the whole may take. */
+  /** Overall timeout in seconds. */
   readonly deadline: number;
-  /** Seconds without a byte, while the reader was ready for one, after which it is given up. */
+  /** The command is aborted after this many seconds without output. Waiting for a slow reader does not count. */
   readonly idle: number;
 }
 
 export interface HoldOptions {
   readonly what: string;
-  /** Seconds until the first line. What follows has no end of its own. */
+  /** Timeout in seconds for the first line of output. After that line, the command has no time limit. */
   readonly deadline: number;
 }
 
-/** Something that stays as long as its command runs. */
+/** A long-running command that holds something on the host, such as the lock. */
 export interface HeldCommand {
-  /** The first line it printed. */
+  /** The first line that the command printed. */
   readonly line: string;
-  /** Resolves if the command ends, or the connection is lost, before `release`. Never rejects. */
+  /** Resolves if the command exits, or the connection is lost, before `release` is called. Never rejects. */
   readonly lost: Promise<RemoteError>;
-  /**
-   * Writes to its standard input, and resolves with the next line that it prints: one line answers one question, in
-   * order. Without an answer it never resolves.
-   */
+  /** Writes to the command's stdin, and resolves when it prints a line in response. Otherwise never resolves. */
   ask(text: string): Promise<void>;
   /** Closes the command's standard input, and a second later its channel. Safe to call twice. */
   release(): void;
 }
 
-/** A host that scripts of POSIX sh are run on, as root or as the user configured, with LC_ALL=C. */
+/** A host that runs POSIX sh scripts, as root or as the configured user, with LC_ALL=C. */
 export interface RemoteHost {
   readonly name: string;
   readonly address: string;
-  /** Runs a script that changes nothing: it is not in the record. @throws as `run` does */
+  /** Runs a read-only script, which is not written to the audit record. @throws the same errors as `run` */
   ask(script: string, options: CommandOptions): Promise<CommandResult>;
   /**
-   * Runs a script that may change something to its end.
-   * @throws RemoteError: outcome `not-done` (no connection), `failed` (exit code not in `ok`), `unknown` (deadline,
-   *   signal, connection lost, too much output); Refusal for settings that cannot work (key, known_hosts)
+   * Runs a script that may change the host, and waits for it to finish.
+   * @throws RemoteError with the outcome `not-done` (no connection), `failed` (exit code not in `ok`) or `unknown`
+   * (timeout, signal, lost connection, too much output); Refusal for an unusable key or known_hosts file
    */
   run(script: string, options: CommandOptions): Promise<CommandResult>;
   /**
-   * Output too big to keep. Whoever reads it must also await `done`, whatever its code: only that says it is whole.
-   * @throws RemoteError as `run` does; after the start, `stdout` is destroyed and `done` rejects with it
+   * Streams output that is too large to buffer. The caller must also await `done`, to know that the output is complete.
+   * @throws RemoteError as `run` does. Once started, an error destroys `stdout` and rejects `done` instead.
    */
   stream(
     script: string,
     options: StreamOptions,
   ): Promise<{ stdout: Readable; done: Promise<{ code: number; stderr: string }> }>;
   /**
-   * Starts a script that holds something (a lock) for us. It prints a line once it has it, then has to read its
-   * standard input and let go when that ends, which happens at `release` and when this process dies.
-   * @throws RemoteError when it ends, or the deadline passes, before the first line
+   * Starts a script that holds something, such as a lock. The script must print a line once it has acquired it, and
+   * release it when stdin closes. That happens on `release`, and when this process dies.
+   * @throws RemoteError if the script exits or times out before its first line
    */
   hold(script: string, options: HoldOptions): Promise<HeldCommand>;
 }
 
-/** Anything that runs scripts: a host, or this machine. */
+/** A remote host or the local machine. */
 export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 
-/** Asks a host by a script, and reads what it printed, whatever its exit status. Never throws. */
+/** Runs a read-only script and parses its stdout, regardless of the exit code. Never throws. */
 export async function queryHost<T>(
   host: ScriptRunner,
   script: string,
@@ -110,7 +106,7 @@ export async function queryHost<T>(
   }
 }
 
-/** `queryHost` for facts that are `unknown` if the host does not answer. */
+/** Like `queryHost`, but returns `{ unknown }` instead of `{ unreachable }` if the host does not respond. */
 export async function queryOrUnknown<T extends object>(
   host: ScriptRunner,
   script: string,

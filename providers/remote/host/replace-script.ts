@@ -2,7 +2,7 @@
 import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
-/** Exit codes for a stop before the rename, which leaves everything as it was. */
+/** The failures that can occur before the rename. In each case, the original file is unchanged. */
 export const replaceStops = {
   changed: {
     exit: 81,
@@ -28,23 +28,23 @@ export const replaceStops = {
 } as const;
 
 export interface ReplaceScriptOptions {
-  /** Resolved; no part of it a link. */
+  /** The resolved path, which contains no symbolic links. */
   readonly path: string;
-  /** On the same file system, so that the rename is one. */
+  /** Must be on the same file system as `path`, so that the rename is atomic. */
   readonly temporary: string;
   readonly keepAs: string;
-  /** sha256 of the old content, and of the new. */
+  /** `expected` is the SHA-256 of the old content, and `arrives` that of the new content. */
   readonly expected: string;
   readonly arrives: string;
   readonly validation: string | undefined;
-  /** Full paths; removed last. */
+  /** Full paths of files to delete at the end. */
   readonly remove: readonly string[];
   readonly keepsTime?: boolean;
 }
 
 /**
- * The hash of the old file is compared twice: before anything is written, and right before the rename, since validation
- * may take its time. `timeout` or a lost connection ends it by TERM or the end of input: the trap then clears up.
+ * The old file's hash is checked before anything is written, and again just before the rename, as validation can be
+ * slow. A trap deletes the temporary file after a timeout (SIGTERM) or a lost connection (end of input).
  */
 export function replaceScript(options: ReplaceScriptOptions): string {
   const { path, temporary, keepAs } = options;
@@ -75,8 +75,8 @@ flush ${parentFolder(path)} || :`,
 }
 
 /**
- * `all` copies extended attributes and the label, but does not fail where it cannot; so the label is checked where
- * SELinux is on. The new file keeps its own time: with the old one, tools that look for changes would miss this one.
+ * `--preserve=all` copies extended attributes and the SELinux label but ignores failures, so the label is verified. The
+ * modification time is updated, because tools that watch for changes would otherwise miss the new file.
  */
 function likeTheOld(path: string, temporary: string): string {
   const { exit } = replaceStops.attributes;
@@ -90,7 +90,7 @@ touch -- ${temporary} || exit ${exit}`;
 
 const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
-/** A second run with the same name must not replace the original by its successor. */
+/** Backups are numbered, so that a second run with the same `keepAs` does not overwrite the original file's backup. */
 function keepTheOld(path: string, keepAs: string): string {
   const { exit } = replaceStops.keeping;
   return sh`mkdir -p -- ${parentFolder(keepAs)} || exit ${exit}
@@ -98,7 +98,7 @@ cmp -s -- ${path} ${keepAs} || cp -pT --backup=numbered -- ${path} ${keepAs} || 
 chmod 600 -- ${keepAs} && cmp -s -- ${path} ${keepAs} || exit ${exit}`;
 }
 
-/** Removes only files. If one cannot be removed, the replacement still counts as done. */
+/** Deletes only regular files. The replacement succeeds even if a file cannot be deleted. */
 const removeScript = (path: string, { arrives, remove }: ReplaceScriptOptions): string =>
   sh`[ "$(hash ${path})" = ${arrives} ] || exit 0
 for one in ${remove}; do [ ! -f "$one" ] || [ -L "$one" ] || rm -f -- "$one" || :; done

@@ -1,15 +1,11 @@
-/** Runs a script and passes its lines on as they come, so that long work can say how far it is. */
+/** Runs a script and passes on each line of output as it arrives, so that long tasks can report progress. */
 import { RemoteError } from "./errors.ts";
 import type { RemoteHost, StreamOptions } from "./host.ts";
 
-/** Bytes of output that are taken; a host may print without end. */
+/** The output is limited because a host could print forever. */
 const most = 2 ** 20;
 
-/**
- * @param heard called with every line of its output, as it comes
- * @returns its exit code, its lines, and the end of its stderr
- * @throws RemoteError as `stream` does, and for too much output
- */
+/** Only the last part of stderr is returned. @throws RemoteError as `stream` does, or for too much output */
 export async function runWithProgress(
   host: RemoteHost,
   script: string,

@@ -1,27 +1,26 @@
-/** Looks at the lock on a master, and clears it if its owner is proved to be gone. */
+/** Inspects the lock on a master, and clears it if its owner is certainly gone. */
 import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
 import type { JudgingMachine, OwnerVerdict } from "./owner.ts";
 import { clearLockScript, lookAtLockScript } from "./script.ts";
 import { type LockFacts, judgeLock, readLockFacts } from "./status.ts";
 
-/** @throws RemoteError; Error when the host answers something else */
+/** @throws RemoteError; Error if the host's output cannot be parsed */
 export async function lookAtHostLock(host: RemoteHost): Promise<LockFacts> {
   return readLockFacts(
     (await host.ask(lookAtLockScript, { what: "looking at the lock", deadline: 30, limit: 1 << 20 })).stdout,
   );
 }
 
-/** What became of a lock that was to be cleared. */
 export type ClearingResult =
   | { readonly did: "free" }
   | { readonly did: "cleared"; readonly proof: string }
   | { readonly did: "kept"; readonly why: string };
 
 /**
- * Ends the process that holds the lock on a host, if its owner is proved to be gone. It looks twice, since a process
- * that only tries for the lock may be there once. Right before the end the host checks that the line and the processes
- * are still the same.
+ * Kills the process that holds the lock on a host, if the lock's owner is certainly gone. The lock is queried twice,
+ * because a process that is only trying to take it could appear in one query. Just before the kill, the host checks
+ * that the lock file and the processes are unchanged.
  * @throws RemoteError
  */
 export async function clearHostLock(host: RemoteHost, here: () => JudgingMachine): Promise<ClearingResult> {

@@ -1,46 +1,45 @@
-/** The owner of the lock, from the line in the lock file, and what proves that this owner can no longer act. */
+/** Parses the lock's owner from the lock file, and decides whether that owner is certainly gone. */
 
-/** A machine as one of its processes sees it. */
+/** Identifies a machine, as seen by one of its processes. */
 export interface MachineIds {
-  /** Hash of its machine id, 16 hex digits. */
+  /** A hash of the machine id, as 16 hex digits. */
   readonly machine: string;
-  /** Hash of the kernel's boot id, 16 hex digits; it differs for each machine and each boot. */
+  /** A hash of the kernel's boot id, as 16 hex digits. It differs for each machine and each boot. */
   readonly boot: string;
-  /** Inode of the PID namespace: in another one the same number is another process. */
+  /** The inode of the PID namespace. The same PID in another namespace is a different process. */
   readonly pidns: string;
 }
 
-/** What can be proved of a process; lines of earlier versions have none of it. */
+/** Identifies the owner's process exactly. Lock files written by earlier versions lack these fields. */
 export interface OwnerProcess extends MachineIds {
-  /** The process's start in clock ticks since the boot, which tells it from a later one with the same pid. */
+  /** The start time in clock ticks since boot, which distinguishes the process from a later one with the same PID. */
   readonly start: string;
-  /** `address:port` of the engine that the process serves, on its own machine; undefined = it serves none. */
+  /** The local `address:port` of the Pulumi engine that the process serves, if there is one. */
   readonly engine?: string | undefined;
 }
 
 export interface LockOwner {
   readonly run: string;
   readonly user: string;
-  /** Host name of the machine it runs on. */
+  /** The host name of the machine on which the run was started. */
   readonly host: string;
   readonly pid: number;
-  /** ISO time. */
+  /** When the lock was taken, in ISO 8601 format. */
   readonly since: string;
   readonly origin?: OwnerProcess | undefined;
 }
 
-/** The process on the master that has the lock for its owner. */
+/** The process on the master that holds the lock on behalf of its owner. */
 export interface LockHolder {
   readonly pid: number;
-  /** Clock ticks since the boot of the master. */
+  /** The process's start time, in clock ticks since the master booted. */
   readonly start: string;
 }
 
-/** For people: `run … of …@…, process …, since …`. */
 export const ownerInWords = ({ run, user, host, pid, since }: Omit<LockOwner, "origin">): string =>
   `run ${run} of ${user}@${host}, process ${pid}, since ${since}`;
 
-/** The line without what only the host knows: its holder, which the script there adds. */
+/** Formats the line for the lock file. The script on the host appends the holder process to it. */
 export function ownerLine(owner: LockOwner): string {
   const { origin } = owner;
   if (origin === undefined) return ownerInWords(owner);
@@ -51,7 +50,7 @@ export function ownerLine(owner: LockOwner): string {
 const ownerLineForm =
   /^run (?<run>\S+) of (?<user>\S+)@(?<host>\S+), process (?<pid>\d+), since (?<since>[0-9T:.-]+Z)(?:; machine (?<machine>[0-9a-f]+) boot (?<boot>[0-9a-f]+) pidns (?<pidns>\d+) start (?<start>\d+) engine (?<engine>\S+))?(?:; holder (?<holder>\d+) start (?<begun>\d+))?\s*$/;
 
-/** Reads the lock file's line, or the shorter one of earlier versions; undefined if it is not ours. */
+/** Parses the lock file's line, including the shorter form of earlier versions. Returns undefined for other text. */
 export function readLockLine(line: string): { owner: LockOwner; holder: LockHolder | undefined } | undefined {
   const fields = ownerLineForm.exec(line)?.groups;
   if (fields === undefined) return undefined;
@@ -66,24 +65,24 @@ export function readLockLine(line: string): { owner: LockOwner; holder: LockHold
   return { owner: { ...owner, origin }, holder };
 }
 
-/** This machine, which has to judge, and what it knows of the owner's process. */
+/** Facts about the local machine, which are used to decide whether the lock's owner is still running. */
 export interface JudgingMachine extends MachineIds {
   readonly host: string;
-  /** Milliseconds since 1970 at which it was started. */
+  /** The boot time, in milliseconds since the epoch. */
   readonly bootedAt: number;
-  /** Its own addresses. */
+  /** The IP addresses of this machine. */
   readonly addresses: readonly string[];
-  /** When the process with that pid began here: undefined without one, empty if its start is hidden from us. */
+  /** Returns a local process's start time: undefined if the PID does not exist, or "" if the time is hidden. */
   readonly startOf: (pid: number) => string | undefined;
 }
 
-/** The connection through which the holder was begun, as the master's kernel sees it. */
+/** The SSH connection that started the holder process, as seen by the master's kernel. */
 export interface HolderConnection {
-  /** `address:port` of the other end. */
+  /** The `address:port` of the client. */
   readonly peer: string;
-  /** TCP state, as ss names it. */
+  /** The TCP state, as printed by `ss`. */
   readonly state: string;
-  /** ss's timer: `keepalive,118min,0`; empty = none runs. */
+  /** The timer as printed by `ss`, such as `keepalive,118min,0`. Empty if no timer is running. */
   readonly timer: string;
 }
 
@@ -91,12 +90,12 @@ export type OwnerVerdict =
   { readonly gone: true; readonly proof: string } | { readonly gone: false; readonly why: string };
 
 /**
- * Can the owner still act? Only what is certain counts:
- * - the other end has closed the connection, or
- * - the connection came from this very machine, and here the owner's process is no longer there (in its own PID
- *   namespace), or the machine was started since.
- * The address has to be this machine's, since a copy of a virtual machine has the same ids and name, and even the same
- * boot id if it was copied while it ran. That a peer does not answer proves nothing: a laptop wakes up again.
+ * Decides whether the owner is gone. That is certain only in these cases:
+ * - The client has closed the connection.
+ * - The connection came from this machine, and either the owner's process no longer exists (in its own PID namespace)
+ * or the machine has rebooted since.
+ * The address must be this machine's, because a cloned VM has the same ids and name, and even the same boot id if it
+ * was cloned while running. A client that does not respond is not necessarily gone: it could be a suspended laptop.
  */
 export function judgeOwner(
   owner: LockOwner | undefined,
@@ -141,7 +140,7 @@ function ofAnEarlierBoot(owner: LockOwner, here: JudgingMachine): OwnerVerdict {
   return notProved(`this machine was started before it, at ${at}: it was another machine of the same ids`);
 }
 
-/** `10.0.0.1:5`, `[::1]:5`, `[::ffff:10.0.0.1]:5` → the address. */
+/** Extracts the address from `10.0.0.1:5`, `[::1]:5` or `[::ffff:10.0.0.1]:5`. */
 export const peerAddress = (peer: string): string =>
   peer
     .replace(/:\d+$/, "")

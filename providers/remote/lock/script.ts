@@ -1,25 +1,25 @@
-/** The lock on a master, as shell: taken and held, looked at, and cleared of holders whose owner is gone. */
+/** The shell scripts that take, inspect and clear the lock on a master. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import type { LockHolder } from "./owner.ts";
 import { runCacheShell } from "./run-cache.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 
-/** A host frees the lock so many seconds after the owner's last byte: its machine is off, asleep, or cut off. */
+/** Seconds without a heartbeat after which a host frees the lock, for example when the owner's machine is off. */
 export const freedAfter = 60;
 
-/** `begun <pid>` prints its start time, field 22 of its stat; counted from behind the name, which may hold blanks. */
+/** `begun <pid>` prints the start time (field 22 of stat). It skips the process name, which can contain spaces. */
 const startFunction = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
-/** `opens <pid>`: has it the file open? `is_free`: could the lock be had? Asked for a moment only. */
+/** `opens <pid>` tests whether a process has the lock file open. `is_free` takes the lock briefly to test it. */
 const lockFunctions = sh`opens() { find -L "/proc/$1/fd" -maxdepth 1 -samefile ${lockPath} 2>/dev/null | grep -q .; }
 is_free() { [ ! -e ${lockPath} ] || ( flock -n 8 ) 8<${lockPath}; }
 line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
 
 /**
- * Takes the lock and answers `locked` and the seconds for which it was free at least, then a blank line for each `.`
- * that it gets. It frees the lock at the end of its input, or so many seconds after the last `.`. Nothing that it
- * starts keeps the lock, so that it ends with this shell. Only root may open the file: whoever can open it can lock it.
- * If another run has the lock, the answer is `held` and that run's line.
+ * Takes the lock and prints `locked <seconds>`, the minimum time for which it was free. If another run holds it, prints
+ * `held` and that run's line. The script then answers each `.` on stdin with a blank line, and frees the lock when
+ * stdin closes or no `.` arrives for `seconds`. Child processes do not inherit the lock, so it is freed when this shell
+ * exits. Only root may open the file, because any user who can open it can lock it.
  */
 export const takeLockScript = (owner: string, seconds = freedAfter): string => `umask 077; ${startFunction}
 ${runCacheShell}
@@ -32,7 +32,7 @@ if flock -n 9; then free=0; [ -s ${lockPath} ] || free=$(($(date +%s) - \${last:
   drop_cache 2>/dev/null 9>&-; : >${lockPath}
 else echo "held $(head -c 1000 ${lockPath} | tr '\n' ' ')"; fi`}`;
 
-/** Prints for `readLockFacts`: the lock's line, who has the file open, their ancestors, and sshd's connections. */
+/** Prints the lock file, the processes that have it open, their ancestors and sshd's sockets, for `readLockFacts`. */
 export const lookAtLockScript = `${startFunction}
 ${lockFunctions}
 if is_free; then echo 'state free'; exit 0; fi
@@ -48,9 +48,9 @@ ss -tanpo 2>/dev/null | grep sshd | sed 's/^/sock /'
 exit 0`;
 
 /**
- * Ends exactly these processes, if the line is still the same and each of them is still the same process with the file
- * open. Prints `free`, `changed` (nothing was done), `cleared` or `stuck` (10 s after KILL). The file stays: if it were
- * deleted while it is locked, the next run could lock a new one.
+ * Kills these processes, if the lock file is unchanged and each is still the same process and has the file open. Prints
+ * `free`, `changed` (nothing was done), `cleared` or `stuck` (still alive 10 s after SIGKILL). The file is not deleted,
+ * because the next run could then lock a new file while the old one is still locked.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
   const all = (join: string, forHolder: (holder: LockHolder) => string) => holders.map(forHolder).join(join);

@@ -1,4 +1,4 @@
-/** The lock on a master as it was found: free, or held by whom, through which processes, over which connection. */
+/** Parses and formats the state of the lock on a master: its owner, holder processes and SSH connection. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
@@ -15,10 +15,10 @@ export type LockFacts =
   | { readonly state: "free" }
   | {
       readonly state: "held";
-      /** The line in the file as it is. */
+      /** The raw line from the lock file. */
       readonly line: string;
       readonly owner: LockOwner | undefined;
-      /** The processes on the master that hold the lock for its owner, the run. */
+      /** The processes on the master that hold the lock on behalf of the owner. */
       readonly holders: readonly (LockHolder & { readonly name: string })[];
       readonly link: HolderConnection | undefined;
     };
@@ -26,10 +26,7 @@ export type LockFacts =
 const linesWithKey = (stdout: string, key: string): string[] =>
   stdout.split("\n").flatMap((line) => (line.startsWith(`${key} `) ? [line.slice(key.length + 1)] : []));
 
-/**
- * Reads what `lookAtLockScript` printed.
- * @throws Error when it is something else
- */
+/** Parses the output of `lookAtLockScript`. @throws Error if the output is not in that format */
 export function readLockFacts(stdout: string): LockFacts {
   const [state] = linesWithKey(stdout, "state");
   if (state === "free") return { state };
@@ -42,8 +39,8 @@ export function readLockFacts(stdout: string): LockFacts {
 }
 
 /**
- * A process that has the file open may only be trying for the lock. Kernels from 4.1 on name the holder; on RHEL 7 it
- * is taken from the file's line, which earlier versions of this program wrote without it.
+ * A process that has the file open may only be trying to take the lock. Kernels from 4.1 on report the actual holder.
+ * On RHEL 7 it is read from the lock file, unless an earlier version of this program wrote that file.
  */
 function holdersOf(stdout: string, named: LockHolder | undefined): (LockHolder & { name: string })[] {
   const open = linesWithKey(stdout, "open").flatMap((words) => {
@@ -57,8 +54,8 @@ function holdersOf(stdout: string, named: LockHolder | undefined): (LockHolder &
 }
 
 /**
- * The connection of an sshd among the ancestors: `ESTAB 0 0 10.0.0.1:22 10.0.0.9:4711 users:(("sshd",pid=7,fd=4))
- * timer:(…)`; older ones write `("sshd",7,4)`.
+ * Finds the connection of an sshd that is an ancestor of a holder. `ss` prints it as `ESTAB 0 0 10.0.0.1:22
+ * 10.0.0.9:4711 users:(("sshd",pid=7,fd=4)) timer:(…)`, or with `("sshd",7,4)` in older versions.
  */
 function linkOf(stdout: string, holders: readonly LockHolder[]): HolderConnection | undefined {
   const kin = new Set(
@@ -76,7 +73,7 @@ function linkOf(stdout: string, holders: readonly LockHolder[]): HolderConnectio
   return undefined;
 }
 
-/** Lines for people: who, through what, and whether it can be cleared. */
+/** Formats the lock's state for the user: who holds it, over which connection, and whether it can be cleared. */
 export function showLock(look: LockFacts, here: JudgingMachine): string[] {
   if (look.state === "free") return ["free"];
   const { owner, holders, link, line } = look;
@@ -91,7 +88,7 @@ export function showLock(look: LockFacts, here: JudgingMachine): string[] {
   ].map((text) => escapeControls(text));
 }
 
-/** Can the owner still act, and is it clear which process holds the lock for it? */
+/** Reports the owner as gone only if the process that holds the lock on its behalf is also identified. */
 export function judgeLock(look: Extract<LockFacts, { state: "held" }>, here: JudgingMachine): OwnerVerdict {
   const verdict = judgeOwner(look.owner, here, look.link);
   if (!verdict.gone || look.holders.length > 0) return verdict;

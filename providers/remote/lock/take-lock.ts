@@ -1,7 +1,7 @@
 /**
- * One run at a time works on a cluster. It holds a `flock` on every master that stays, through an open SSH channel. A
- * host frees the lock when the channel closes, or 60 s after the last byte from us; and we change nothing unless every
- * host has just answered.
+ * Only one run at a time may work on a cluster. The run holds a `flock` on every remaining master, through an open SSH
+ * channel. A host frees the lock when the channel closes, or 60 s after our last heartbeat. We change nothing unless
+ * every host has just confirmed the lock.
  */
 import { ownCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -13,33 +13,31 @@ import { judgingMachine, thisLockOwner } from "../machine/process.ts";
 import { type LockOwner, ownerInWords, ownerLine, readLockLine } from "./owner.ts";
 import { freedAfter, lockPath, takeLockScript } from "./script.ts";
 
-/** Seconds. */
+/** All values are in seconds. */
 export interface LockTimes {
-  /** After the last byte from us, a host frees the lock. */
+  /** How long after the last heartbeat a host frees the lock. */
   readonly freed: number;
-  /** Between two bytes. */
+  /** The interval between heartbeats. */
   readonly beat: number;
-  /** How long we wait for a run that holds the lock: it may have just ended, and the host may not know yet. */
+  /** How long to wait for another run's lock. That run may have just finished without the host noticing yet. */
   readonly ending: number;
-  /** How long we wait for a killed run's provider on this machine to end its step, or to lose the lock. */
+  /** How long to wait for the local provider of a killed run to finish its step or lose the lock. */
   readonly orphan: number;
 }
 const usualTimes: LockTimes = { freed: freedAfter, beat: 10, ending: 3, orphan: freedAfter + 15 };
 
-/** The lock on one host. */
 interface HostLock {
   readonly host: string;
   readonly held: HeldCommand;
-  /** Seconds for which no run had held it. */
+  /** For how many seconds the lock had been free before we took it. */
   readonly freeFor: number;
-  /** The lock was still ours at this moment. */
+  /** The latest time at which the lock is known to have been ours. */
   proved: Moment;
 }
 
 /**
- * Takes the lock on every host, or on none. Every run takes them in the order of their addresses, so that two runs
- * never wait for each other.
- * @throws Refusal that says who holds it, from where and since when
+ * Takes the lock on all hosts or on none. Hosts are locked in address order, so that two runs cannot deadlock.
+ * @throws Refusal that shows who holds the lock, from which machine and since when
  */
 export async function lockAll(hosts: readonly RemoteHost[], run: string, times: LockTimes = usualTimes): Promise<Lock> {
   const owner = thisLockOwner(run);
@@ -55,15 +53,15 @@ export async function lockAll(hosts: readonly RemoteHost[], run: string, times: 
   }
 }
 
-/** The lock on all of them. */
+/** The lock on all remaining masters. */
 export class Lock {
   readonly #times: LockTimes;
   readonly #parts: HostLock[] = [];
   readonly #beats: NodeJS.Timeout;
   #lost: Error | undefined;
-  /** When this process last ran: it stands still while the machine sleeps. */
+  /** When this process was last seen running. A long gap means that the machine was suspended. */
   #awake = currentMoment();
-  /** This process stood still for so long that a host may have freed the lock, and no host was asked since. */
+  /** True if this process was paused so long that a host may have freed the lock, until the lock is verified. */
   #suspect = false;
 
   constructor(times: LockTimes) {
@@ -75,7 +73,7 @@ export class Lock {
     }, times.beat * 100).unref();
   }
 
-  /** Seconds before it was taken in which no other run had it on any host. */
+  /** For how many seconds the lock had been free on all hosts before we took it. */
   get freeFor(): number {
     return Math.min(...this.#parts.map(({ freeFor }) => freeFor));
   }
@@ -86,9 +84,9 @@ export class Lock {
   }
 
   /**
-   * Every host says that it has the lock for us.
-   * @param within seconds; an answer to what was sent so long ago will do
-   * @throws Error when one does not, or has lost it: nothing may be changed any more
+   * Verifies that every host still holds the lock for us.
+   * @param maxAge the age in seconds up to which an earlier confirmation is accepted
+   * @throws Error if a host does not confirm the lock, after which nothing may be changed
    */
   async prove(within = 2): Promise<void> {
     const enough = this.#suspect ? 0 : within;
@@ -99,10 +97,9 @@ export class Lock {
   }
 
   /**
-   * Asked before each command is sent. What was permitted may be sent long after: the machine slept, or the command
-   * waited for its turn.
-   * @param decided when it was decided to send it
-   * @returns undefined = it may be sent; else what to wait for, which rejects when it may not
+   * Called before each command is sent. Verifies the lock again if the command was delayed, because the machine was
+   * suspended or the command waited for a free channel.
+   * @returns undefined if the command may be sent now; otherwise a promise that rejects if the lock was lost
    */
   guard(decided: Moment): Promise<void> | undefined {
     this.#notice();
@@ -114,7 +111,7 @@ export class Lock {
     for (const { held } of this.#parts) held.release();
   }
 
-  /** Milliseconds; after two of them a host has not yet freed the lock. */
+  /** The longest pause, in milliseconds, that needs no new verification. The lock survives two such pauses. */
   get #pause(): number {
     return (this.#times.freed * 1000) / 3;
   }
@@ -129,7 +126,7 @@ export class Lock {
     clearInterval(this.#beats);
   }
 
-  /** Asks until an answer is new enough: one may have waited here while the machine slept. */
+  /** Sends heartbeats until a reply is recent enough. A reply can be stale if the machine was suspended. */
   async #proved(hostLock: HostLock, within: number): Promise<void> {
     const askedAt = currentMoment();
     const isNew = () =>
@@ -147,13 +144,13 @@ export class Lock {
     }
   }
 
-  /** Resolves when one of the locks is lost; `add` has noted the reason by then. */
+  /** Resolves when the lock is lost on any host. By then, the handler in `add` has stored the reason. */
   async #anyLost(): Promise<void> {
     await Promise.race(this.#parts.map(({ held }) => held.lost));
   }
 }
 
-/** One byte; the answer proves that the lock was ours when it was sent. */
+/** Sends a one-byte heartbeat. The reply confirms that the lock was ours at the time of sending. */
 async function renewProof(hostLock: HostLock): Promise<void> {
   const at = currentMoment();
   await hostLock.held.ask(".");
@@ -173,7 +170,7 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
     held.release();
     const line = held.line.replace(/^held ?/, "");
     const other = readLockLine(line)?.owner;
-    // without a line in the file, the lock is changing hands right now
+    // If the lock file is empty, another run is taking or releasing the lock right now.
     const patience = (await isOrphan(other)) ? times.orphan : line.trim() === "" ? 10 * times.ending : times.ending;
     if (elapsedSince(started) > patience * 1000)
       throw new Refusal("lock-held", lockHeldMessage(host.name, line, other));
@@ -181,7 +178,7 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
   }
 }
 
-/** The owner is a run on this machine whose process or engine has ended; runs elsewhere cannot be checked. */
+/** Checks whether the owner is a local run whose process or engine has exited. Remote runs cannot be checked. */
 async function isOrphan(owner: LockOwner | undefined): Promise<boolean> {
   const { boot, pidns, startOf } = judgingMachine();
   const origin = owner?.origin;

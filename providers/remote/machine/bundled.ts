@@ -1,6 +1,6 @@
 /**
- * Pulumi starts three processes for a preview, and each would strip the types of some 400 files, resolve and compile
- * them. So a checkout keeps them as one file, named by the hash of all that went into it.
+ * Pulumi starts three processes for a preview, and each would have to strip types from, resolve and compile about 400
+ * files. A checkout therefore caches them as one bundle, named after the hash of all its inputs.
  */
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -10,8 +10,8 @@ import type * as esbuild from "esbuild";
 import { codeFolder, isCheckout } from "../../formats/text/own-command.ts";
 
 /**
- * A module of this program. Where no bundle can be made or kept, its sources, through a `.mjs` of the same name if any.
- * @param entry its source, from the root of the checkout
+ * Loads a module from its bundle. If bundling fails, loads the source, through a `.mjs` of the same name if one exists.
+ * @param entry the module's source file, relative to the root of the checkout
  */
 export function loadBundled(entry: string, root = codeFolder): unknown {
   const load = createRequire(join(root, "package.json"));
@@ -23,7 +23,7 @@ export function loadBundled(entry: string, root = codeFolder): unknown {
 function keptBundle(entry: string, root: string): string | undefined {
   try {
     const [stem, hash] = [basename(entry, ".ts"), hashOfSources(root, entry)];
-    // within node_modules: it finds the packages that stay outside it, and goes when they are installed anew
+    // Inside node_modules, the bundle can resolve its external packages, and is deleted when they are reinstalled.
     const path = join(root, "node_modules/.cache/openshift-masters", `${stem}.${hash}.cjs`);
     if (existsSync(path)) return path;
     mkdirSync(dirname(path), { recursive: true });
@@ -35,12 +35,12 @@ function keptBundle(entry: string, root: string): string | undefined {
     renameSync(`${path}.${process.pid}`, path);
     return path;
   } catch {
-    // the sources do the same; a fault in them is told by Node
+    // Fall back to the sources. They behave the same, and Node reports any error in them.
     return undefined;
   }
 }
 
-/** Of our sources, of the packages' versions, and of where the checkout lies, which the bundle knows. */
+/** Hashes our sources, the package versions, and the checkout's path, which is embedded in the bundle. */
 function hashOfSources(root: string, entry: string): string {
   const folders = new Set(["providers", "components", dirname(entry)]);
   const sources = [...folders].flatMap((folder) =>
@@ -62,7 +62,7 @@ function bundleOf(entry: string, root: string): Uint8Array {
     bundle: true,
     platform: "node",
     format: "cjs",
-    // the engine's SDK keeps its state in its modules, and ssh2 has a compiled part
+    // The Pulumi SDK keeps state in its modules, and ssh2 has a native addon, so these cannot be bundled.
     external: ["@pulumi/*", "@grpc/*", "ssh2"],
     define: { "import.meta.filename": JSON.stringify(join(root, "providers/formats/text/own-command.ts")) },
     logLevel: "silent",

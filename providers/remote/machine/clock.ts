@@ -1,10 +1,10 @@
-/** Waiting, and moments that are compared across a sleep of the machine. */
+/** Timers, and timestamps that stay comparable when the machine is suspended. */
 import { uptime } from "node:os";
 
 export const waitSeconds = (seconds: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
-/** Waits for the work, but no longer than this. It leaves no timer behind that would keep the process alive. */
+/** Waits for `work`, for at most `seconds`. The timer is cleared, so that it does not keep the process alive. */
 export async function waitAtMost(seconds: number, work: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise((resolve) => (timer = setTimeout(resolve, seconds * 1000)));
@@ -12,8 +12,8 @@ export async function waitAtMost(seconds: number, work: Promise<unknown>): Promi
 }
 
 /**
- * By two clocks, since neither is enough: the wall clock may be set, and the time since the boot, which counts a sleep
- * too, stands still while a virtual machine is paused.
+ * A point in time on two clocks, because neither is reliable alone. The wall clock can be changed. The uptime includes
+ * time spent suspended, but stops while a virtual machine is paused.
  */
 export interface Moment {
   readonly wall: number;
@@ -22,5 +22,5 @@ export interface Moment {
 
 export const currentMoment = (): Moment => ({ wall: Date.now(), up: uptime() * 1000 });
 
-/** Milliseconds since then, by the clock that shows more. */
+/** Returns the elapsed milliseconds, using whichever clock has advanced more. */
 export const elapsedSince = (then: Moment): number => Math.max(Date.now() - then.wall, uptime() * 1000 - then.up);

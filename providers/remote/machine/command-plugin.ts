@@ -1,4 +1,4 @@
-/** The engine's plugin for `@pulumi/command`: load balancers of `kind: command` need it, and nothing else does. */
+/** Finds the Pulumi plugin for `@pulumi/command`, which only load balancers of `kind: command` need. */
 import { accessSync, constants, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -9,13 +9,13 @@ import { ownCommand } from "../../formats/text/own-command.ts";
 type EngineEnvironment = Readonly<Record<string, string | undefined>>;
 
 export interface MissingPlugin {
-  /** Who needs what, where it was looked for, and how to get it. */
+  /** The message for the user: what needs the plugin, where it was searched for, and how to install it. */
   readonly told: string;
-  /** The engine may not fetch it by itself. */
+  /** True if the engine is not allowed to download the plugin automatically. */
   readonly hopeless: boolean;
 }
 
-/** What is missing for the declared load balancers; undefined: nothing is. */
+/** Returns undefined if the plugin is installed, or if no declared load balancer needs it. */
 export function missingCommandPlugin(
   { loadBalancers }: Pick<Settings, "loadBalancers">,
   environment: EngineEnvironment,
@@ -33,7 +33,7 @@ export function missingCommandPlugin(
   };
 }
 
-/** Finds the plugin where the engine's `GetPluginPath` does: on PATH, then this version among its plugins. */
+/** Searches the same places as the engine's `GetPluginPath`: first PATH, then the plugin folder of this version. */
 export function commandPlugin(environment: EngineEnvironment): string | undefined {
   const path = isTrue(environment["PULUMI_IGNORE_AMBIENT_PLUGINS"]) ? "" : (environment["PATH"] ?? "");
   return [...path.split(delimiter).filter((folder) => folder !== ""), pluginFolder(environment)]
@@ -44,7 +44,7 @@ export function commandPlugin(environment: EngineEnvironment): string | undefine
 const pluginFolder = ({ PULUMI_HOME: home = "" }: EngineEnvironment): string =>
   join(home === "" ? join(homedir(), ".pulumi") : home, "plugins", `resource-command-v${getVersion()}`);
 
-/** As the engine reads such a variable. */
+/** Parses a boolean environment variable in the same way as the Pulumi engine. */
 const isTrue = (text = ""): boolean => text === "1" || text.toLowerCase() === "true";
 
 function isExecutableFile(file: string): boolean {

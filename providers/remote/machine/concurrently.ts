@@ -1,11 +1,10 @@
-/** Several pieces of work at the same time, but not too many. */
+/** Helpers that run tasks concurrently, with a limit. */
 import { messageOf } from "../../formats/text/refusal.ts";
 
 /**
- * Does each piece of work, at most `atOnce` at a time; the next begins as soon as one has ended. After a failure none
- * begins any more, and those that run are waited for: on return nothing runs.
- * @returns what they gave, in the order of the work
- * @throws what failed; an AggregateError with every message when several did
+ * Calls `run` for each item, at most `atOnce` at a time, and returns the results in the order of the items. After a
+ * failure, no further item is started, and the running ones are awaited.
+ * @throws the error, or an AggregateError with all messages if several items failed
  */
 export async function runConcurrently<W, T>(
   work: readonly W[],
@@ -16,7 +15,7 @@ export async function runConcurrently<W, T>(
   const failures: unknown[] = [];
   const left = work.entries();
   const serve = async () => {
-    // one iterator for all: whoever is free takes the next
+    // All workers share one iterator, so the first free worker takes the next item.
     for (const [at, piece] of left) {
       try {
         results[at] = await run(piece);
@@ -31,10 +30,7 @@ export async function runConcurrently<W, T>(
   return results;
 }
 
-/**
- * Does work that may `begin` more, which goes on beside it. On return nothing runs.
- * @throws as `runConcurrently`
- */
+/** Runs `work` and waits for the background tasks that it starts with `begin`. Throws as `runConcurrently` does. */
 export async function withWorkBeside(
   work: (begin: (more: () => Promise<void>) => void) => Promise<void>,
 ): Promise<void> {
@@ -46,7 +42,7 @@ export async function withWorkBeside(
   if (failures.length > 0) throw combinedError(failures);
 }
 
-/** For work that turns up piece by piece: the returned function runs at most `atOnce` at a time, in their order. */
+/** Returns a function that runs the tasks passed to it in order of arrival, at most `atOnce` at a time. */
 export function takingTurns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
   let free = atOnce;
@@ -63,7 +59,6 @@ export function takingTurns(atOnce: number): <T>(work: () => Promise<T>) => Prom
   };
 }
 
-/** One error for all that failed at the same time. */
 function combinedError(failures: readonly unknown[]): unknown {
   if (failures.length === 1) return failures[0];
   return new AggregateError(failures, failures.map(messageOf).join("\n"));

@@ -1,7 +1,7 @@
 /**
- * Encrypts the off-host copies to the administrator's public key, as age files (age-encryption.org/v1): `age -d -i
- * <identity>` opens them anywhere. Each is also encrypted to a key that this run makes and forgets. So the copy on the
- * disk can be verified and rehearsed, and nothing is ever stored there unencrypted.
+ * Encrypts the off-host copies to the administrator's public key, as age files (age-encryption.org/v1) that `age -d -i
+ * <identity>` can decrypt. Each file is also encrypted to a temporary key that only this run knows. The run can
+ * therefore verify and test-restore the stored copy, without ever writing it to disk unencrypted.
  */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -14,15 +14,12 @@ import { expandHome } from "./home.ts";
 export interface Encryption {
   /** The administrator's public key, `age1…`. */
   readonly recipient: string;
-  /** This run's secret key; it is never written anywhere. */
+  /** This run's temporary secret key. It is never written anywhere. */
   readonly ownIdentity: string;
   readonly ownRecipient: string;
 }
 
-/**
- * Reads the public key file of `backup.encrypt`.
- * @throws Refusal when it cannot be read or holds no age recipient
- */
+/** Reads the public key file of `backup.encrypt`. @throws Refusal if it is unreadable or has no age recipient */
 export async function readEncryption(file: string): Promise<Encryption> {
   const path = resolve(expandHome(file));
   const text = await readFile(path, "utf8").catch((cause: unknown) => {
@@ -58,7 +55,6 @@ export async function readEncryption(file: string): Promise<Encryption> {
   return encryption;
 }
 
-/** The source's bytes as an age file. */
 export async function* encryptBytes(source: AsyncIterable<Uint8Array>, to: Encryption): AsyncIterable<Uint8Array> {
   const encrypter = new Encrypter();
   encrypter.addRecipient(to.recipient);
@@ -67,5 +63,5 @@ export async function* encryptBytes(source: AsyncIterable<Uint8Array>, to: Encry
   yield* Readable.fromWeb(stream as ReadableStream) as AsyncIterable<Uint8Array>;
 }
 
-/** node's web streams and the DOM's have one shape and two types. */
+/** Node's web streams and the DOM's are compatible at run time, but have different TypeScript types. */
 export const toWebStream = (stream: Readable): globalThis.ReadableStream<Uint8Array> => Readable.toWeb(stream);

@@ -1,24 +1,23 @@
-/** A provider outlives a killed `pulumi`, so before every change on a host it asks whether the engine is there. */
+/** A provider keeps running if `pulumi` is killed, so it checks that the engine is alive before every change. */
 import { connect } from "node:net";
 
-/** The engine's address is the provider's first argument, `127.0.0.1:port`; tests have none. */
+/** The engine's address is the provider's first argument, `127.0.0.1:port`. In tests there is no such argument. */
 const address = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
 
 /**
- * What is printed after the engine died goes into a broken pipe. If nobody handled that error here, Pulumi's own
- * handler would print it, which fails again: for ever, at full speed (seen: 2.7 GB after 2 minutes, with the lock
- * held).
+ * After the engine dies, output goes to a broken pipe. If that error were not handled here, Pulumi's own handler would
+ * print it and fail again, in an endless loop (observed: 2.7 GB after 2 minutes, with the lock still held).
  */
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
 
-/** The engine's `address:port`; undefined = there is none. */
+/** Returns the engine's `address:port`, or undefined if there is no engine. */
 export const engineAddress = (): string | undefined => address?.[0];
 
-/** Does the engine's port still answer, within 3 s? */
+/** Checks whether the engine's port accepts a connection within 3 s. */
 export const engineAnswers = (): Promise<boolean> =>
   address === null ? Promise.resolve(true) : portAnswers(address[1] ?? "", Number(address[2]));
 
-/** Does anybody listen there, within 3 s? */
+/** Checks whether the port accepts a connection within 3 s. */
 export function portAnswers(host: string, port: number): Promise<boolean> {
   return new Promise<boolean>((resolve) => {
     const socket = connect({ host, port, timeout: 3000 });

@@ -1,7 +1,4 @@
-/**
- * The machine that runs pulumi, used like a host: the same scripts, the same errors. Each script has its own process
- * group, so that all it started can be ended.
- */
+/** Runs local scripts as if on a host. Each gets its own process group, so that its children can be killed too. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { filterKeys } from "../../formats/collections.ts";
@@ -16,14 +13,14 @@ import {
 } from "../host/host.ts";
 import { recordCommand } from "../record/open-step.ts";
 
-/** Milliseconds a script has to clean up after TERM. */
+/** Milliseconds that a script gets to clean up after SIGTERM. */
 const grace = 10_000;
 
-/** For commands that the administrator configured for ssh or Ansible: all but the stack's secrets. */
+/** The environment for the user's own ssh or Ansible commands, without variables that may hold stack secrets. */
 export const administratorsEnvironment = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
-/** Empty if this machine has none. */
+/** Returns an empty string if this machine has no machine id. */
 export const readOwnMachineId = async (): Promise<string> =>
   (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
 
@@ -38,13 +35,10 @@ export const thisMachine: ScriptRunner = {
     ),
 };
 
-/**
- * @param sent called once it has begun
- * @throws RemoteError as `RemoteHost.run` does
- */
+/** @throws RemoteError as `RemoteHost.run` does */
 async function runHere(script: string, options: CommandOptions, sent: () => void): Promise<CommandResult> {
   const started = performance.now();
-  // Only PATH and TMPDIR are passed on: no ETCD_*, no proxy, no secret.
+  // Only PATH and TMPDIR are passed on, to keep out ETCD_* variables, proxy settings and secrets.
   const { PATH = "/usr/sbin:/usr/bin:/sbin:/bin", TMPDIR } = process.env;
   const env = { PATH, LC_ALL: "C", ...(TMPDIR === undefined ? {} : { TMPDIR }) };
   const child = spawn("/bin/sh", ["-c", script], { env, detached: true, cwd: "/" });
@@ -70,10 +64,10 @@ async function runHere(script: string, options: CommandOptions, sent: () => void
 
 interface EndedScript {
   code: number | null;
-  /** Its standard output. */
+  /** The script's stdout. */
   bytes: Buffer;
   stderr: string;
-  /** Why it was ended by us. */
+  /** The reason why we stopped the script, if we did. */
   cut: Error | undefined;
 }
 
@@ -106,7 +100,7 @@ function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): 
   });
 }
 
-/** A script need not read all of its input: its exit code counts, not the broken pipe. */
+/** A script need not read all of its input, so a broken pipe is ignored and only the exit code matters. */
 function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdin"], end: (why: Error) => void): void {
   child.stdin.on("error", () => undefined);
   if (typeof stdin !== "function") {
@@ -121,11 +115,11 @@ function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdi
   source.pipe(child.stdin);
 }
 
-/** Its whole process group: what it started too. */
+/** Sends a signal to the child's whole process group, which includes the processes that it started. */
 export function signalGroup({ pid }: ChildProcessWithoutNullStreams, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);
   } catch {
-    // it has ended meanwhile
+    // The processes have already exited.
   }
 }

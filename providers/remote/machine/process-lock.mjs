@@ -2,12 +2,11 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-// JavaScript, because run.mjs needs it before there is a Node that understands types; process-lock.d.mts has its types.
+// This is JavaScript because run.mjs needs it even on a Node that cannot run TypeScript. See process-lock.d.mts.
 
 /**
- * Runs `work` while no other process on this machine runs it under the same lock folder. Waits for the other one;
- * `waiting` is called once when there is something to wait for; `signal` ends the wait, which then throws. A lock left
- * behind by a killed process is taken over.
+ * Runs `work` under a machine-wide lock, which is a folder. If another process holds it, calls `waiting` once and waits.
+ * Aborting `signal` makes the wait throw. A lock left by a killed process is taken over.
  */
 export async function locked(folder, work, waiting = () => {}, signal) {
   mkdirSync(dirname(folder), { recursive: true });
@@ -18,31 +17,31 @@ export async function locked(folder, work, waiting = () => {}, signal) {
   try {
     return await work();
   } finally {
-    // aside first: emptied in place, it could become another's lock in the middle of being deleted
+    // Rename the folder first. If it were emptied in place, another process could take the lock during the deletion.
     const aside = `${folder}.released.${process.pid}`;
     if (renamed(folder, aside)) rmSync(aside, { recursive: true, force: true });
   }
 }
 
-/** Prepared beside it and renamed into place, so that a lock is never seen without its owner. */
+/** Prepares the lock folder under a temporary name and renames it, so that a lock always has its owner file. */
 function take(folder) {
   const mine = `${folder}.${process.pid}`;
   rmSync(mine, { recursive: true, force: true });
   mkdirSync(mine);
   writeFileSync(`${mine}/owner`, identity(process.pid) ?? `${process.pid}`);
-  // rename() replaces only an empty folder, and a lock holds its owner file
+  // rename() replaces only an empty folder, so it fails if another lock, with its owner file, exists.
   if (renamed(mine, folder)) return true;
   rmSync(mine, { recursive: true, force: true });
   return dropAbandoned(folder) && take(folder);
 }
 
-/** Whether there was a lock whose owner has ended. */
+/** Removes the lock if its owner has exited, and returns whether it did. */
 function dropAbandoned(folder) {
   const owner = read(`${folder}/owner`);
   if (owner === undefined || isRunning(owner)) return false;
   const aside = `${folder}.abandoned.${process.pid}`;
   if (!renamed(folder, aside)) return false;
-  // another waiter may have been quicker and what was moved aside be its new lock: give it back
+  // Another process may have taken the lock just before the rename. In that case, move its lock back.
   if (read(`${aside}/owner`) !== owner && renamed(aside, folder)) return false;
   rmSync(aside, { recursive: true, force: true });
   return true;
@@ -50,7 +49,7 @@ function dropAbandoned(folder) {
 
 const isRunning = (owner) => identity(Number(owner.split(" ")[0])) === owner;
 
-/** A process id is used again sooner or later; together with the start time (where /proc tells it) it is not. */
+/** Identifies a process by its PID and start time (if /proc provides it), because PIDs are reused. */
 function identity(pid) {
   try {
     process.kill(pid, 0);

@@ -1,4 +1,4 @@
-/** This process and this machine, as the owner of a lock and as the judge of one. */
+/** Identifies this process and this machine, for writing a lock's owner and for checking another owner. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -6,7 +6,7 @@ import { errorCode } from "../host/errors.ts";
 import type { JudgingMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
 import { engineAddress } from "./engine.ts";
 
-/** systemd asks to keep machine ids private; to compare them, hashes are enough. */
+/** systemd recommends keeping machine ids private, and hashes are enough to compare them. */
 const hashed = (path: string): string | undefined => {
   const text = orUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
@@ -20,7 +20,7 @@ function orUndefined<T>(ask: () => T): T | undefined {
   }
 }
 
-/** Undefined where there is no /proc that tells (no Linux). */
+/** Returns undefined if /proc does not provide the ids, as on systems other than Linux. */
 function machineIds(): MachineIds | undefined {
   const machine = hashed("/etc/machine-id") ?? "0";
   const boot = hashed("/proc/sys/kernel/random/boot_id");
@@ -28,7 +28,7 @@ function machineIds(): MachineIds | undefined {
   return boot === undefined || pidns === undefined ? undefined : { machine, boot, pidns };
 }
 
-/** A process's start in clock ticks since the boot: undefined without one, empty if it is hidden from us. */
+/** Returns a process's start time in clock ticks since boot: undefined if it does not exist, or "" if hidden. */
 function startOf(pid: number): string | undefined {
   const [state, ...fields] = (orUndefined(() => readFileSync(`/proc/${pid}/stat`, "utf8")) ?? "")
     .replace(/^[^]*\) /, "")
@@ -37,7 +37,7 @@ function startOf(pid: number): string | undefined {
   return fields[18] ?? (isThere(pid) ? "" : undefined);
 }
 
-/** Asked of the kernel: /proc may hide others' processes (hidepid). */
+/** Uses signal 0, because /proc can hide the processes of other users (hidepid). */
 function isThere(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -48,7 +48,6 @@ function isThere(pid: number): boolean {
 
 const oneWord = (text: string): string => text.replaceAll(/[^\w.@+-]/g, "_");
 
-/** This process as the owner of a lock. */
 export function thisLockOwner(run: string): LockOwner {
   const machine = machineIds();
   const start = startOf(process.pid);
@@ -58,10 +57,9 @@ export function thisLockOwner(run: string): LockOwner {
   return { run, ...names, pid: process.pid, since: new Date().toISOString(), origin };
 }
 
-/** A user id without an entry has no name. */
+/** Falls back to the numeric user id if the user has no passwd entry. */
 const userName = (): string => orUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
 
-/** This machine as a judge. */
 export function judgingMachine(): JudgingMachine {
   const known = machineIds() ?? { machine: "", boot: "", pidns: "" };
   const addresses = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));

@@ -1,7 +1,7 @@
-/** Where the seconds of a run go, for whoever asks: one line of JSON for each look, step and remote command. */
+/** Optional profiling of a run: writes one JSON line for each collection of facts, step and remote command. */
 import { appendFileSync } from "node:fs";
 
-/** Names the file that the lines are added to. */
+/** The environment variable that holds the path of the file to append the timings to. */
 export const timingsVariable = "OPENSHIFT_MASTERS_TIMINGS";
 
 export interface Timing {
@@ -12,7 +12,7 @@ export interface Timing {
   readonly until: number;
 }
 
-/** Does the work. A file that cannot be written costs the line, and never the work's result. */
+/** Runs `work` and logs its duration, if profiling is enabled. */
 export async function withTiming<T>(of: Timing["of"], what: string, work: () => Promise<T>): Promise<T> {
   const path = process.env[timingsVariable];
   if (path === undefined) return work();
@@ -28,6 +28,6 @@ function addTiming(path: string, timing: Timing): void {
   try {
     appendFileSync(path, `${JSON.stringify(timing)}\n`, { mode: 0o600 });
   } catch {
-    // a step must not fail for its measurement
+    // A step must not fail because its timing could not be written.
   }
 }

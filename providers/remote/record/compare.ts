@@ -1,4 +1,4 @@
-/** Detects an altered record: each line seals the one before it, and the hosts' journals hold copies. */
+/** Detects changes to the audit record. Each line has a seal (the previous line's hash), and journals hold copies. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type RecordEntry, type RunBegins, beginningAndEnd, journalLineOf, sealOf } from "./entries.ts";
 import { type EntryLine, parseRecordLines } from "./read.ts";
@@ -8,11 +8,11 @@ function* entriesIn(lines: Iterable<string>): Iterable<EntryLine> {
 }
 
 export interface SealCheck {
-  /** One sentence for each place where the record is not as it was written. */
+  /** One message for each place where the record was altered. */
   readonly broken: readonly string[];
-  /** Ids of the runs that have no seals, and may be of a version that wrote none. */
+  /** The ids of runs that have no seals, and may come from a version that did not write seals. */
   readonly unsealed: readonly string[];
-  /** How many runs have seals. */
+  /** The number of runs that have seals. */
   readonly sealed: number;
 }
 
@@ -46,25 +46,25 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
   };
 }
 
-/** The commits of the releases 0.2.0 and 0.12.0. In a checkout they recorded their commit, and no version. */
+/** The commits of releases 0.2.0 and 0.12.0. When run from a checkout, they recorded a commit but no version. */
 const sealingCommits = ["ede7d90", "b761816e"];
 
-/** Seals came with 0.2.0. False where a run's first line does not show its version. */
+/** Seals were added in 0.2.0. Returns false if the run's first line does not show its version. */
 function writesSeals(first: RecordEntry): boolean {
   const { program = "", version } = first as Partial<RunBegins>;
   const [, major, minor] = /^(?:version )?(\d+)\.(\d+)\./.exec(version ?? program) ?? [];
   return Number(major) > 0 || Number(minor) >= 2 || sealingCommits.some((commit) => program.startsWith(commit));
 }
 
-/** What the journals have, beside the record. */
+/** The result of comparing the hosts' journals with the local record. */
 export interface RecordComparison {
-  /** Lines that are the same in both. */
+  /** The number of lines that are identical in both. */
   readonly same: number;
-  /** Journal lines that the record lacks or has differently; only for runs that it has from the start, without gaps. */
+  /** Journal lines that are missing or different in the record. Only runs recorded without gaps are checked. */
   readonly others: readonly string[];
 }
 
-/** @param journals host → its lines */
+/** @param journals the journal lines of each host, by host name */
 export function compareWithJournals(
   lines: Iterable<string>,
   journals: Readonly<Record<string, readonly string[]>>,
@@ -77,7 +77,7 @@ export function compareWithJournals(
     if (!inJournals.has(entry.run)) continue;
     if (entry.kind === "run" && entry.state === "begin") whole.add(entry.run);
     if (entry.kind === "gap") whole.delete(entry.run);
-    // journals have no line of a command's beginning: its end has the command there
+    // Journals have no `begin` line for a command, so their `end` line contains the command text.
     const isEnd = entry.kind === "command" && entry.state === "end";
     if (entry.kind === "command" && entry.state === "begin") commands.set(`${entry.run} ${entry.id}`, entry.command);
     const command = isEnd ? { command: commands.get(`${entry.run} ${entry.id}`) ?? "" } : {};

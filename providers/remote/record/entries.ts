@@ -1,48 +1,48 @@
-/** The lines of a run's record, as they are written to the transcript here and to the hosts' journals. */
+/** The lines of a run's audit record, which are written to the local transcript and to the hosts' journals. */
 import { maskLine } from "../../formats/text/mask.ts";
 import { truncatedList, withoutQuotedOutput } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
-/** How a step came out; a host that is left behind is done by the next run. */
+/** `left behind` means that the step failed and its host was skipped. The next run retries that host. */
 export type StepResult = "done" | "failed" | "left behind";
 
-/** `interrupted`: ended by a signal or Ctrl-C. `pulumi is gone`: the provider ended itself between two steps. */
+/** `interrupted` means a signal or Ctrl-C. `pulumi is gone` means that the provider exited between two steps. */
 export type RunResult = "done" | "failed" | "interrupted" | "pulumi is gone";
 
-/** `not-done`: it was never sent; `unknown`: it was cut off, and may have done all, some or nothing. */
+/** `not-done` means never sent. `unknown` means interrupted, so the command may have done all, some or nothing. */
 type CommandOutcome = "done" | "failed" | "not-done" | "unknown";
 
 export interface RunBegins {
   readonly kind: "run";
   readonly state: "begin";
-  /** The process's user; who called `sudo`, and from which address, follow if the environment has them. */
+  /** The user of the process. `sudo` (SUDO_USER) and `from` (the SSH client's address) are added if they are known. */
   readonly user: string;
   readonly sudo?: string;
   readonly from?: string;
   readonly machine: string;
   readonly pid: number;
-  /** The program's git commit, with `+changes` if its files differ; outside a work tree, its version. */
+  /** The program's git commit, with `+changes` if files were modified. Outside a git checkout, its version. */
   readonly program: string;
-  /** Its version, also in a work tree; absent before 0.13.0. */
+  /** The program's version, even in a git checkout. Lines written before 0.13.0 do not have it. */
   readonly version?: string;
   readonly project?: string;
   readonly stack?: string;
-  /** The approved plan that it was held to. */
+  /** The approved plan that the run had to follow. */
   readonly plan?: string;
-  /** Names of masters. */
+  /** The names of the masters that are retired (`leaves`) and of those that remain (`stays`). */
   readonly leaves: readonly string[];
   readonly stays: readonly string[];
-  /** Names of hosts of which only the member of etcd leaves; absent: none. */
+  /** The hosts that only lose their etcd member. Omitted if there are none. */
   readonly members?: readonly string[];
-  /** Names of nodes that are retired; absent: none. */
+  /** The nodes that are retired. Omitted if there are none. */
   readonly nodes?: readonly string[];
-  /** Names of retired masters that come back; absent: none. */
+  /** The retired masters that are restored. Omitted if there are none. */
   readonly returns?: readonly string[];
-  /** Names of masters whose etcd members rejoin; absent: none, or an earlier release wrote the line. */
+  /** The masters whose etcd members rejoin. Omitted if there are none, and by earlier releases. */
   readonly joins?: readonly string[];
-  /** Names of masters that are adopted after a scale-up; absent: none, or an earlier release wrote the line. */
+  /** The masters that are adopted after a scale-up. Omitted if there are none, and by earlier releases. */
   readonly adopts?: readonly string[];
-  /** The run is one of the command `backup`, and does nothing else. */
+  /** Set if the run comes from the `backup` command, and does nothing else. */
   readonly only?: "backup";
 }
 
@@ -67,7 +67,7 @@ export interface StepBegins {
   /** The step's number in this run. */
   readonly step: number;
   readonly resource: string;
-  /** Its number among the steps of its resource, from 1. */
+  /** The step's position within its resource, starting at 1. */
   readonly number: number;
   readonly of: number;
   readonly does: string;
@@ -85,9 +85,9 @@ export interface StepEnds extends Omit<StepBegins, "state"> {
 export interface CommandBegins {
   readonly kind: "command";
   readonly state: "begin";
-  /** The command's number in this run; steps and commands are counted together. */
+  /** The command's number in this run. Steps and commands share one counter. */
   readonly id: number;
-  /** The number of its step. */
+  /** The number of the step that sent the command. */
   readonly step: number;
   readonly host: string;
   readonly what: string;
@@ -96,14 +96,14 @@ export interface CommandBegins {
 
 export interface CommandEnds extends Omit<CommandBegins, "state" | "command"> {
   readonly state: "end";
-  /** In journals, which have no line of its beginning. */
+  /** Present only in journals, which have no `begin` line for a command. */
   readonly command?: string;
   readonly outcome: CommandOutcome;
   readonly exit?: number;
   readonly seconds: number;
 }
 
-/** A host was left behind, its step was found done after a lost answer, or backups were booted on it. */
+/** Notes that a host was skipped, that its step succeeded despite a lost response, or that it test-booted backups. */
 export interface HostNote {
   readonly kind: "host";
   readonly state: "left behind" | "read back" | "booted";
@@ -112,7 +112,7 @@ export interface HostNote {
   readonly reason: string;
 }
 
-/** Lines that could not be written. */
+/** Marks a place where lines could not be written. */
 interface Gap {
   readonly kind: "gap";
   readonly state: "end";
@@ -123,22 +123,22 @@ export type EntryContent =
   RunBegins | RunEnds | ResourceEnds | StepBegins | StepEnds | CommandBegins | CommandEnds | HostNote | Gap;
 
 /**
- * A line of the record: when, by which run, and what. `after`: the seal of the run's line before it, so that no line
- * can be altered alone; its first line has none, nor has any of a version that did not write them.
+ * One line of the record. `after` is the seal (hash) of the run's previous line, so that altering a single line can be
+ * detected. A run's first line has no seal, and neither do lines written by early versions.
  */
 export type RecordEntry = { readonly at: string; readonly run: string; readonly after?: string } & EntryContent;
 
-/** The first half of a line's SHA-256. */
+/** Computes a line's seal, which is the first half of its SHA-256. */
 export const sealOf = (line: string): string => sha256Hex(line).slice(0, 32);
 
-/** One line, without its end: JSON in ASCII, so that no terminal or log reader can take part of it for a command. */
+/** Formats an entry as ASCII-only JSON, so that no terminal or log viewer interprets part of it as a control code. */
 export const recordLineOf = (entry: RecordEntry): string =>
   JSON.stringify(entry).replace(/[\x7f-\uffff]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
-/** Bytes of a line that every `logger` takes as one message: that of util-linux 2.23 cuts at 1,023. */
+/** The maximum bytes per journal line. The `logger` of util-linux 2.23 cuts messages at 1,023 bytes. */
 export const longestInJournal = 900;
 
-/** The same line, its longest texts shortened until a journal takes it as one. */
+/** Formats an entry for a journal, and shortens its longest fields until the line fits in one message. */
 export function journalLineOf(entry: RecordEntry): string {
   let fields: Record<string, unknown> = { ...entry };
   for (;;) {
@@ -164,12 +164,11 @@ function shorter(fields: Readonly<Record<string, unknown>>): Record<string, unkn
   );
 }
 
-/** Characters of a command that are kept. */
 const longestCommand = 2000;
-/** Characters of each of its lines that are kept and masked. */
+/** Each line is cut to this many characters before it is masked. */
 const longestLine = 4000;
 
-/** A command as it may be kept: what looks secret masked line by line, its beginning and its end where it is long. */
+/** Prepares a command for the record: masks likely secrets, and omits the middle of a long command. */
 export function maskedCommand(script: string): string {
   let inside = false;
   const lines = script.split("\n").map((line) => {
@@ -181,13 +180,13 @@ export function maskedCommand(script: string): string {
   return beginningAndEnd(lines.join("\n"), longestCommand);
 }
 
-/** The first line of a text, masked and cut to 500 characters; further lines are a host's own output. */
+/** Returns the first line, masked and cut to 500 characters. Later lines are raw host output and are dropped. */
 export function maskedReason(text: string): string {
   const [first = ""] = withoutQuotedOutput(text).split("\n");
   return beginningAndEnd(maskLine(first.slice(0, longestLine)), 500, " … ");
 }
 
-/** Beginning and end of what is longer than so many characters. */
+/** Shortens a text that exceeds `maxLength` characters by omitting its middle. */
 export function beginningAndEnd(text: string, most: number, between?: string): string {
   if (text.length <= most) return text;
   const mark = between ?? `\n… ${text.length - most} characters left out …\n`;

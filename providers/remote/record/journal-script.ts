@@ -1,23 +1,22 @@
-/** The shell that writes lines into a host's journal, in front of a script that is sent anyway. */
+/** Shell code that writes audit lines to a host's journal. It is prepended to a script that is sent anyway. */
 import { sh } from "../../formats/text/quote.ts";
 
-/** Syslog's word for who wrote it: `journalctl -t openshift-masters`. */
+/** The syslog tag, as in `journalctl -t openshift-masters`. */
 const journalTag = "openshift-masters";
 
-/** Seconds that a journal may take. */
 const patience = 5;
 
 /**
- * Writes the lines without any effect on the script behind it: it leaves no variable, takes no input, and its exit code
- * does not count. A failure shows only in a line of stderr that begins with `mark`.
- * @param lines each of at most `longestInJournal` bytes
+ * Writes the lines without affecting the script that follows: it sets no variables, reads no input, and its exit code
+ * is ignored. A failure is reported only by a line on stderr that starts with `marker`.
+ * @param lines at most `longestInJournal` bytes each
  */
 export const journalScript = (lines: readonly string[], mark: string): string =>
   sh`(j=$(printf '%s\n' ${lines} | { t=; if command -v timeout >/dev/null 2>&1; then t='timeout -k 1 ${patience}'; fi
 $t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${mark} "$(printf '%.200s' "$j" | tr '\n' ' ')" >&2) </dev/null >/dev/null
 `;
 
-/** The failure that `journalScript` reported, and stderr without it. */
+/** Splits stderr into the failure that `journalScript` reported, if any, and the remaining text. */
 export function journalFlaw(stderr: string, mark: string): { flaw: string | undefined; rest: string } {
   const at = stderr.indexOf(`${mark} `);
   if (at < 0) return { flaw: undefined, rest: stderr };
@@ -28,9 +27,9 @@ export function journalFlaw(stderr: string, mark: string): { flaw: string | unde
 }
 
 /**
- * Prints the lines that a host still has: of runs whose id begins so, or of all. Where the journal does not outlive a
- * restart, as on RHEL 7, rsyslog's files have them.
- * @param most bytes that are printed, of the newest
+ * Prints the audit lines that a host still has, for the runs whose id starts with `run` (all runs if it is empty). It
+ * also reads rsyslog's files, because on RHEL 7 the journal does not survive a reboot.
+ * @param maxBytes the output limit. The newest lines are kept.
  */
 export const readJournalScript = (run: string, most: number): string =>
   sh`{ journalctl -t ${journalTag} -o cat --no-pager 2>/dev/null

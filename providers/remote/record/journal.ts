@@ -1,34 +1,33 @@
-/** Lines for a host's journal. They go with the next command that is sent there, and cost none of their own. */
+/** Queues audit lines for a host's journal. They are sent with the next command, to avoid an extra round trip. */
 import { randomBytes } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { journalFlaw, journalScript } from "./journal-script.ts";
 
-/** Random, so that no host can know it beforehand. */
+/** The marker is random, so that a host cannot predict it. */
 const mark = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
 
-/** The most lines that go with one command, which must fit into one argument of 128 KiB. */
+/** The number of lines is limited because the whole command must fit in one argument of 128 KiB. */
 const mostAtOnce = 20;
 
-/** Lines that go with a command. */
+/** Journal lines that are sent along with a command. */
 export interface CarriedLines {
-  /** Goes in front of the command's script. */
+  /** The shell code to prepend to the command's script. */
   readonly script: string;
-  /** Takes an error of the journal out of the command's stderr. */
+  /** Handles any journal error in the command's stderr, and returns stderr without that error. */
   readonly heard: (stderr: string) => string;
-  /** The command was not sent: the lines wait again. */
+  /** Puts the lines back in the queue. Call it if the command was not sent. */
   readonly back: () => void;
 }
 
 export const noLines: CarriedLines = { script: "", heard: (stderr) => stderr, back: () => undefined };
 
 export class Journal {
-  /** The host's name. */
   readonly host: string;
   readonly #flawed: (host: string, why: string) => void;
   #waiting: string[] = [];
   #broken = false;
 
-  /** @param flawed called once when the journal cannot be written; it gets no more lines then */
+  /** @param onFailure called once if the journal cannot be written, after which new lines are dropped */
   constructor(host: string, flawed: (host: string, why: string) => void) {
     this.host = host;
     this.#flawed = flawed;

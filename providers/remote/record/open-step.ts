@@ -1,4 +1,4 @@
-/** Ties each command to its step, also when several steps run at the same time. */
+/** Associates each command with its step, even when several steps run at the same time. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { redact, RemoteError } from "../host/errors.ts";
@@ -8,7 +8,7 @@ import type { Journal } from "./journal.ts";
 /** A command that may change something, and is about to be sent. */
 export interface RecordableCommand {
   readonly host: string;
-  /** Undefined for this machine, which has the transcript. */
+  /** Undefined for the local machine, where the transcript is the only record. */
   readonly journal?: Journal | undefined;
   readonly what: string;
   readonly script: string;
@@ -19,7 +19,7 @@ export type RecordedOutcome = Pick<CommandEnds, "outcome" | "exit">;
 
 /** A step that records its commands. */
 export interface OpenStep {
-  /** A command is about to be sent. @returns to be called when it has ended */
+  /** Records that a command is about to be sent. Returns a function to call when the command has finished. */
   command(sent: RecordableCommand): (ended: RecordedOutcome) => void;
 }
 
@@ -29,21 +29,20 @@ export const runInStep = <T>(step: OpenStep, work: () => Promise<T>): Promise<T>
 
 const ignoreEnd = () => undefined;
 
-/** Records that a command begins, unless it belongs to no step. @returns to be called when it has ended */
+/** Records the start of a command, if it belongs to a step. Returns a function to call when it has finished. */
 export function recordBeginning(sent: RecordableCommand): (ended: RecordedOutcome) => void {
   const step = openStep.getStore();
   if (step === undefined) return ignoreEnd;
   return step.command({ ...sent, script: maskedCommand(redact(sent.script, sent.secrets ?? [])) });
 }
 
-/** How a command ended that threw an error. */
 export function outcomeOfError(error: unknown): RecordedOutcome {
   if (error instanceof RemoteError)
     return { outcome: error.outcome, ...(error.exit === null ? {} : { exit: error.exit }) };
   return { outcome: error instanceof Refusal ? "not-done" : "unknown" };
 }
 
-/** Sends a command, and records its beginning and its end. */
+/** Sends a command, and records its start and its result. */
 export async function recordCommand<T extends { readonly code: number }>(
   sent: RecordableCommand,
   send: () => Promise<T>,

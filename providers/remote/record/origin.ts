@@ -1,4 +1,4 @@
-/** Who runs this, from where, and which program it is. */
+/** Collects the details for a run's first audit line: the user, the machine and the program version. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
@@ -8,10 +8,9 @@ import type { RunBegins } from "./entries.ts";
 
 export type RunOrigin = Pick<RunBegins, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan">;
 
-/** The approved plan that a run may do, by its name. */
+/** The environment variable that holds the name of the approved plan, which the run must follow. */
 export const approvedVariable = "OPENSHIFT_MASTERS_APPROVED";
 
-/** From the process and its environment. */
 export function runOrigin(env: Readonly<Record<string, string | undefined>> = process.env): RunOrigin {
   const given = (key: string, name: string) => {
     const value = env[name]?.split(" ")[0] ?? "";
@@ -29,13 +28,10 @@ export function runOrigin(env: Readonly<Record<string, string | undefined>> = pr
   };
 }
 
-/** The stacks' configuration does not count as a change of the program: every run has one there. */
+/** Stack configuration files do not count as changes to the program, because users edit them for every run. */
 const programFiles = [".", ":(exclude,glob)Pulumi.*.yaml"];
 
-/**
- * The git commit, with `+changes` where the program's files differ from it; the version where there is no work tree of
- * its own, or git fails.
- */
+/** Returns the git commit (with `+changes` if files were modified), or the package version if git cannot be used. */
 export async function programVersion(folder: string = programRoot): Promise<string> {
   const [top, commit] = (await git(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
   if (top !== "" || commit === undefined || commit === "") return versionOf(folder);
@@ -43,7 +39,7 @@ export async function programVersion(folder: string = programRoot): Promise<stri
   return `${commit}${changed === undefined ? ", perhaps with changes" : changed === "" ? "" : "+changes"}`;
 }
 
-/** As package.json has it. @throws when that cannot be read */
+/** @throws if package.json cannot be read */
 export const packageVersion = (folder: string = programRoot): string =>
   (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 
@@ -55,7 +51,7 @@ function versionOf(folder: string): string {
   }
 }
 
-/** Undefined when it fails. Reads only, and takes the checkout of another user too. */
+/** Runs git read-only, even in a checkout that another user owns. Returns undefined if git fails. */
 function git(folder: string, args: readonly string[]): Promise<string | undefined> {
   const settings = ["-c", `safe.directory=${folder}`, "-c", "core.fsmonitor=false"];
   const env = { ...process.env, GIT_OPTIONAL_LOCKS: "0", GIT_TERMINAL_PROMPT: "0", LC_ALL: "C" };

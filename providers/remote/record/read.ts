@@ -1,4 +1,4 @@
-/** The record read back: lines → runs, with what became of each. */
+/** Parses the lines of the audit record into runs and their results. */
 import type {
   CommandBegins,
   CommandEnds,
@@ -13,34 +13,34 @@ import type {
 
 type Stamped<S> = S & Pick<RecordEntry, "at" | "run">;
 
-/** Something that began, and how it ended; without an end it was cut off, or is under way. */
+/** The two entries of a step or command. If `end` is missing, it was interrupted or is still running. */
 interface BeginAndEnd<B, E> {
   readonly begin: Stamped<B>;
   end?: Stamped<E>;
 }
 
-/** What is kept of every run while a whole transcript is read. It does not grow with the run's lines. */
+/** The data kept for each run while a whole transcript is read. Its size does not grow with the number of lines. */
 export interface RunSummary {
   readonly run: string;
-  /** Its id with the date in front. In ten years of nightly backups, two runs may well get the same id. */
+  /** The run's id, prefixed with its date. In ten years of nightly backups, two runs could get the same id. */
   readonly dated: string;
-  /** Undefined: its first line is missing. */
+  /** Undefined if the run's first line is missing. */
   begin?: Stamped<RunBegins>;
   end?: Stamped<RunEnds>;
   stepCount: number;
   commandCount: number;
-  /** Steps of which no end was written, by their numbers. */
+  /** The steps that have no `end` entry, by step number. */
   readonly openSteps: Map<number, StepBegins>;
-  /** Lines that it could not write. */
+  /** The number of lines that the run failed to write. */
   missed: number;
-  /** When its last line was written. */
+  /** The timestamp of the run's last line. */
   last: string;
-  /** Only the hosts' journals have it: they do not tell its end. */
+  /** Set if the run was found only in the hosts' journals, which do not record how it finished. */
   fromJournals?: true;
 }
 
 export interface RecordedRun extends RunSummary {
-  /** In the order in which they began; by their numbers. */
+  /** The steps by number, in the order in which they started. */
   readonly steps: Map<number, BeginAndEnd<StepBegins, StepEnds>>;
   readonly commands: Map<number, BeginAndEnd<CommandBegins, CommandEnds>>;
   readonly resources: Stamped<ResourceEnds>[];
@@ -48,13 +48,13 @@ export interface RecordedRun extends RunSummary {
 }
 
 export interface RecordedRuns<Run = RecordedRun> {
-  /** In the order in which they began. */
+  /** The runs, in the order in which they started. */
   readonly runs: Run[];
-  /** Lines that are not ours, or not whole. */
+  /** The number of lines that are incomplete or were not written by this program. */
   readonly unread: number;
 }
 
-/** A whole line of ours. */
+/** A line that was parsed successfully. */
 export interface EntryLine {
   readonly text: string;
   readonly entry: RecordEntry;
@@ -62,7 +62,7 @@ export interface EntryLine {
   readonly dated: string;
 }
 
-/** Parses the lines that are not empty; one that is not ours, or not whole, has only its text. */
+/** Parses all non-empty lines. For a line that is not a valid entry, only its text is returned. */
 export function* parseRecordLines(lines: Iterable<string>): Iterable<EntryLine | Pick<EntryLine, "text">> {
   const datedIds = new Map<string, string>();
   for (const text of lines) {
@@ -76,11 +76,11 @@ export function* parseRecordLines(lines: Iterable<string>): Iterable<EntryLine |
   }
 }
 
-/** For a transcript of any length. */
+/** Keeps only a summary of each run, so it can handle a transcript of any length. */
 export const summarizeRecord = (lines: Iterable<string>): RecordedRuns<RunSummary> =>
   collectRuns(lines, emptySummary, addToSummary);
 
-/** With every step and command. Kinds and states that are not known (a later version's) are passed over. */
+/** Keeps every step and command. Unknown kinds and states, as a later version might write, are skipped. */
 export const readRecord = (lines: Iterable<string>): RecordedRuns => collectRuns(lines, emptyRun, addToRun);
 
 function collectRuns<Run>(
@@ -99,7 +99,7 @@ function collectRuns<Run>(
   return { runs: [...runs.values()], unread };
 }
 
-/** Undefined: not ours, or not whole. */
+/** Returns undefined if the line is incomplete or was not written by this program. */
 export function readEntry(line: string): RecordEntry | undefined {
   let value: unknown;
   try {
@@ -109,13 +109,13 @@ export function readEntry(line: string): RecordEntry | undefined {
   }
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Record<string, unknown>;
-  // in a journal's shortened line each list is one text, an empty list an empty one
+  // In a shortened journal line, each list is a single string, and an empty list is an empty string.
   for (const key of lists) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
   const isOurs = ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(fits);
   return isOurs && isWhole(fields) ? (value as RecordEntry) : undefined;
 }
 
-/** The fields that pages rely on, by kind, and by kind and state. */
+/** The fields that the formatting code relies on, keyed by kind, or by kind and state. */
 const requiredFields = new Map([
   ["step", ["host", "title"]],
   ["command begin", ["command"]],
@@ -135,7 +135,7 @@ const texts = new Set(
 );
 const isText = (value: unknown): boolean => typeof value === "string";
 
-/** Does the field have its known type? Fields of a later version may have any. */
+/** Checks that a known field has its expected type. Unknown fields from later versions may be strings or objects. */
 function fits([key, value]: [string, unknown]): boolean {
   if (numbers.has(key)) return typeof value === "number";
   if (lists.has(key)) return Array.isArray(value) && value.every(isText);
@@ -169,7 +169,7 @@ function addToSummary(run: RunSummary, entry: RecordEntry): void {
     if (!run.openSteps.delete(entry.step)) run.stepCount += 1;
     if (entry.state === "begin") run.openSteps.set(entry.step, entry);
   } else if (entry.kind === "command") {
-    // One line of each has the command: its beginning in the transcript, its end in a journal.
+    // Exactly one line has the command text: the `begin` line in the transcript, or the `end` line in a journal.
     if (entry.command !== undefined) run.commandCount += 1;
   } else if (entry.kind === "gap") run.missed += entry.missed;
 }
@@ -182,7 +182,7 @@ function addToRun(run: RecordedRun, entry: RecordEntry): void {
   else if (entry.kind === "host") run.hosts.push(entry);
 }
 
-/** Where the beginning is missing (a gap in the record), it is made up from the end. */
+/** If the `begin` entry is missing because of a gap in the record, it is reconstructed from the `end` entry. */
 function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>(
   all: Map<number, BeginAndEnd<B, E>>,
   number: number,
@@ -196,10 +196,7 @@ function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>
   }
 }
 
-/**
- * How a run ended, in words.
- * @param isAlive its process is still there
- */
+/** @param isAlive whether the run's process is still running */
 export function runEndInWords(run: RunSummary, isAlive: boolean): string {
   const gap = run.missed > 0 ? `, ${run.missed} lines missing` : "";
   if (run.end !== undefined) return `${run.end.result}${gap}`;

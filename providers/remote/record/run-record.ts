@@ -1,7 +1,7 @@
 /**
- * The record of a run. Each thing is written down before it is done, so that a killed run shows in it. Only a run that
- * changes something has one. When a line cannot be written, that is reported at once; the step in hand goes on, and no
- * other is begun.
+ * The audit record of a run. Only runs that change something have one. Each action is recorded before it starts, so the
+ * record shows where a killed run stopped. If a line cannot be written, a warning is printed immediately, the current
+ * step finishes, and no further step starts.
  */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
@@ -11,15 +11,14 @@ import { type OpenStep, type RecordableCommand, type RecordedOutcome, runInStep 
 import { packageVersion, programVersion, runOrigin } from "./origin.ts";
 import { RecordWriter } from "./writer.ts";
 
-/** A step's place in the run. */
 export interface StepPlace {
   readonly resource: string;
-  /** From 1. */
+  /** The step's position within its resource, starting at 1. */
   readonly number: number;
   readonly of: number;
 }
 
-/** What a step is, as far as it is written down. */
+/** The fields of a step that the record needs. */
 export interface StepToRecord {
   readonly do: string;
   readonly host: string;
@@ -27,7 +26,7 @@ export interface StepToRecord {
   readonly apart?: true;
 }
 
-/** Whom the run is about: names. */
+/** The hosts that a run affects, by name. */
 export interface RunSubject {
   readonly leaves: readonly string[];
   readonly stays: readonly string[];
@@ -50,16 +49,12 @@ export class RunRecord {
   #failed = false;
   #isInterrupted = false;
 
-  /**
-   * @param archive folder of the backups on this machine
-   * @param run its id
-   * @param say prints a line about what cannot be written
-   */
+  /** `archive` is the local backup folder and `run` is the run's id. `log` prints warnings about failed writes. */
   constructor(archive: string, run: string, say: (text: string) => void = console.log) {
     this.#writer = new RecordWriter(archive, run, (text) => say(`[record] ${escapeControls(text)}`));
   }
 
-  /** Before anything is touched. @throws Refusal when the transcript cannot be written */
+  /** Call this before anything is changed. @throws Refusal if the transcript cannot be written */
   prepare(): void {
     try {
       this.#writer.prepare();
@@ -85,7 +80,7 @@ export class RunRecord {
     for (const signal of signals) process.once(signal, this.#signalled);
   }
 
-  /** The engine ends its providers by SIGINT when it needs them no more; any other signal ends the run too. */
+  /** The engine stops its providers with SIGINT when it is done with them. The other signals also finish the run. */
   readonly #signalled = (signal: NodeJS.Signals): void => {
     this.end();
     process.kill(process.pid, signal);
@@ -98,14 +93,14 @@ export class RunRecord {
     );
   }
 
-  /** @throws Error when lines are missing: no further step may begin */
+  /** @throws Error if lines could not be written, in which case no further step may start */
   require(): void {
     this.#writer.require();
   }
 
   /**
-   * Does a step with its beginning, its commands and its end written down.
-   * @throws what the work throws; Error when the beginning cannot be written: nothing of the step was done
+   * Runs a step, and records its start, its commands and its result.
+   * @throws the error from `work`; Error if the start cannot be recorded, in which case the step is not run
    */
   async step<T>(place: StepPlace, step: StepToRecord, work: () => Promise<T>): Promise<T> {
     const { do: does, host, title } = step;
@@ -125,7 +120,7 @@ export class RunRecord {
     }
   }
 
-  /** A resource has ended, or failed with this error. */
+  /** Records that a resource has finished, or has failed with `error`. */
   ended(resource: string, error?: unknown): void {
     if (!this.#isOpen) return;
     this.#failed ||= error !== undefined;
@@ -139,7 +134,7 @@ export class RunRecord {
       this.#writer.write({ kind: "host", state: "left behind", resource, host, reason: recordedReason(why) });
   }
 
-  /** A step is recorded as failed, since its answer was lost, and now the host shows that it was done. */
+  /** Records that a step succeeded after all. It was recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
     if (this.#isOpen)
       this.#writer.write({
@@ -151,7 +146,7 @@ export class RunRecord {
       });
   }
 
-  /** The run's backups were booted: what came of it. */
+  /** Records the result of test-booting the run's backups. */
   booted(host: string, result: string): void {
     if (this.#isOpen)
       this.#writer.write({
@@ -163,12 +158,12 @@ export class RunRecord {
       });
   }
 
-  /** The administrator ends the run after the step in hand. */
+  /** Notes that the user asked to stop the run after the current step. */
   interrupt(): void {
     this.#isInterrupted = true;
   }
 
-  /** Writes the run's last line, once, if the run has begun. */
+  /** Writes the run's last line, once, if the run has started. */
   end(result: RunResult = this.#result()): void {
     if (!this.#isOpen) return;
     this.#writer.write({ kind: "run", state: "end", result, seconds: secondsSince(this.#since) }, true);
@@ -182,12 +177,12 @@ export class RunRecord {
   }
 }
 
-/** An error as one line for the record, secrets masked. */
+/** Formats an error as a single line for the record, with secrets masked. */
 const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 
 const recordedText = (text: string): string => beginningAndEnd(escapeControls(text), 400, " … ");
 
-/** @param then a `performance.now()` */
+/** @param then an earlier value of `performance.now()` */
 export const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
 export type StepDescription = Omit<StepBegins, "kind" | "state">;
@@ -199,7 +194,7 @@ class WrittenStep implements OpenStep {
   readonly #begins;
   readonly #touched = new Set<Journal>();
 
-  /** Writes its beginning. */
+  /** Writes the step's `begin` entry. */
   constructor(writer: RecordWriter, about: StepDescription) {
     this.#writer = writer;
     this.#about = about;

@@ -1,9 +1,8 @@
-/** The record for a terminal, bounded and escaped: a table of runs, or one run with its steps and commands. */
+/** Formats the audit record for a terminal, truncated and escaped: a table of runs, or the details of one run. */
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import type { CommandBegins, CommandEnds } from "./entries.ts";
 import { type RecordedRun, type RunSummary, runEndInWords } from "./read.ts";
 
-/** Characters of a line. */
 const widest = 300;
 
 const shown = (text: string): string => {
@@ -11,7 +10,7 @@ const shown = (text: string): string => {
   return safe.length > widest ? `${safe.slice(0, widest)}…` : safe;
 };
 
-/** Rows as columns; the last one is as wide as it is. */
+/** Aligns the rows in columns. The last column is not padded. */
 export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   return rows.map((row) =>
@@ -30,7 +29,7 @@ export function whoRan({ begin }: RunSummary): string {
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
 }
 
-/** What a run set out to do, each with its hosts. How far it got is shown by its end. */
+/** Lists the changes that a run was meant to make, with their hosts. The run may not have completed them. */
 export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: string; hosts: readonly string[] }[] {
   const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [] } = begin ?? {};
   return [
@@ -48,7 +47,7 @@ function changesInShort(run: RunSummary): string {
   return changes.length === 0 ? "–" : changes.join("; ");
 }
 
-/** One line a run, in their order. @param isAlive whether the process of a run is still there */
+/** Formats one line per run. @param isAlive checks whether a run's process is still running */
 export function runTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
   const heads = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
   const rows = runs.map((run) => [
@@ -64,10 +63,7 @@ export function runTable(runs: readonly RunSummary[], isAlive: (run: RunSummary)
   return alignedColumns([heads, ...rows].map((row) => row.map(shown)));
 }
 
-/**
- * One run: who and what, then each step, with its commands below it.
- * @param whole the commands themselves too, as far as they were kept
- */
+/** Formats the details of one run: a header, then each step with its commands and, optionally, their scripts. */
 export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): Iterable<string> {
   const { begin, end } = run;
   yield* alignedColumns([

@@ -1,4 +1,4 @@
-/** The transcript: a file of this machine that is only ever appended to, each line in one write. */
+/** The transcript is a local, append-only file. Each line is added with a single write. */
 import {
   chmodSync,
   closeSync,
@@ -12,36 +12,33 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Beside the archive of backups. */
+/** Returns the path of the transcript, which is in the backup folder. */
 export const transcriptIn = (archive: string): string => join(archive, "transcript.jsonl");
 
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
 
 export class Transcript {
   readonly path: string;
-  /** The file may end in half a line, of a run that was killed, or from when the disk was full. */
+  /** True if the file may end in a partial line, left by a killed run or a full disk. */
   #torn = true;
 
   constructor(path: string) {
     this.path = path;
   }
 
-  /**
-   * Makes it, with its folder if need be.
-   * @throws what the file system says, or Error when something else lies there
-   */
+  /** Creates the file and its folder if needed. @throws a file system error, or Error if it is not a regular file */
   prepare(): void {
     mkdirSync(dirname(this.path), { recursive: true, mode: 0o700 });
     this.#opened((file) => {
-      // one that may only be appended to (chattr +a) takes no new mode, and needs none
+      // An append-only file (chattr +a) rejects chmod, so the mode is set only if it is wrong.
       if ((fstatSync(file).mode & 0o777) !== 0o600) chmodSync(this.path, 0o600);
     });
   }
 
   /**
-   * Opened anew for each line: a transcript that was moved away meanwhile begins again.
-   * @param lasting it must outlive a power failure
-   * @throws what the file system says; what was written of the line by then counts for nothing
+   * The file is reopened for each line, so a new transcript is started if the old one was moved away.
+   * @param durable whether the line must survive a power failure
+   * @throws a file system error. Readers ignore a partly written line.
    */
   append(line: string, lasting = false): void {
     this.#opened((file) => {
@@ -55,7 +52,7 @@ export class Transcript {
   }
 
   #opened(work: (file: number) => void): void {
-    // neither follows a link nor waits for the reader of a pipe
+    // These flags avoid following a symbolic link and blocking on a named pipe.
     const file = openSync(this.path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o600);
     try {
       if (!fstatSync(file).isFile()) throw new Error("it is not a file");

@@ -1,4 +1,4 @@
-/** Writes the lines of one run. A line that fails is reported at once, and `require` then stops further steps. */
+/** Writes the audit lines of one run. A failed write is reported at once, and `require` then blocks further steps. */
 import { messageOf } from "../../formats/text/refusal.ts";
 import { type RecordEntry, type EntryContent, journalLineOf, recordLineOf, sealOf } from "./entries.ts";
 import type { Journal } from "./journal.ts";
@@ -8,10 +8,10 @@ export class RecordWriter {
   readonly #run: string;
   readonly #transcript: Transcript;
   readonly #say: (text: string) => void;
-  /** The run's first line, which every journal gets first, and the journals that have it. */
+  /** The run's first line, which is sent to each journal before any other line. */
   #first: RecordEntry | undefined;
   readonly #introduced = new WeakSet<Journal>();
-  /** The seal of the last line in the transcript. */
+  /** The seal (hash) of the last line in the transcript. */
   #last: string | undefined;
   #numbered = 0;
   #missed = 0;
@@ -27,24 +27,24 @@ export class RecordWriter {
     return this.#transcript.path;
   }
 
-  /** A number for a step or a command. */
+  /** Returns the next number for a step or a command. */
   next(): number {
     return (this.#numbered += 1);
   }
 
-  /** @throws what the file system says */
+  /** @throws a file system error */
   prepare(): void {
     this.#transcript.prepare();
   }
 
-  /** The run's first line, which outlives a power failure. @throws what the file system says */
+  /** Writes the run's first line and syncs it to disk. @throws a file system error */
   open(content: EntryContent): void {
     const first = this.#entry(content);
     this.#append(first, true);
     this.#first = first;
   }
 
-  /** Never throws. */
+  /** Never throws. A failed write is counted, and later recorded as a gap. */
   write(content: EntryContent, lasting = false): RecordEntry {
     try {
       if (this.#missed > 0) this.#append(this.#entry({ kind: "gap", state: "end", missed: this.#missed }));
@@ -72,7 +72,7 @@ export class RecordWriter {
     );
   }
 
-  /** @throws Error when lines are missing */
+  /** @throws Error if lines could not be written */
   require(): void {
     if (this.#missed === 0) return;
     throw new Error(
@@ -80,7 +80,7 @@ export class RecordWriter {
     );
   }
 
-  /** Adds a line to a host's journal; the first one there says whose run it is. */
+  /** Queues a line for a host's journal. The first time, it also queues the run's first line, to identify the run. */
   tell(journal: Journal, entry: RecordEntry): void {
     if (this.#first !== undefined && !this.#introduced.has(journal)) journal.add(journalLineOf(this.#first));
     this.#introduced.add(journal);

@@ -1,10 +1,10 @@
-/** Reads command lines of OpenSSH's `ssh`, as they stand in Ansible's variables and in a `ProxyCommand`. */
+/** Parses OpenSSH `ssh` command lines, as found in Ansible variables and in a `ProxyCommand`. */
 import { parseArgs } from "node:util";
 import { splitHostLine } from "../../formats/inventory/ini/tokens.ts";
 import type { Bastion } from "./settings.ts";
 
 export interface SshArguments {
-  /** By their names in ssh_config, in small letters; the first value counts. Other flags are there as `-F`. */
+  /** Keyed by lowercase ssh_config name, or else by flag (`-F`). If an option is repeated, the first value wins. */
   readonly options: ReadonlyMap<string, string>;
   /** The destination and the command. */
   readonly operands: readonly string[];
@@ -15,7 +15,7 @@ const flagsWithValue = Object.fromEntries(
 );
 const optionOfFlag: Readonly<Record<string, string>> = { i: "identityfile", J: "proxyjump", l: "user", p: "port" };
 
-/** @param text what follows `ssh` @returns undefined for a quote that is never closed */
+/** Parses the text that follows `ssh`. Returns undefined if a quote is not closed. */
 export function readSshArguments(text: string): SshArguments | undefined {
   let args: string[];
   try {
@@ -38,7 +38,7 @@ export function readSshArguments(text: string): SshArguments | undefined {
 const harmlessOption =
   /^(?:-[46AaCqTtvXx]|control\w+|serveralive\w+|connecti?\w+|forward\w+|compression|loglevel|batchmode|tcpkeepalive|identitiesonly|\w+authentications?|stricthostkeychecking|checkhostip)$/;
 
-/** The options, besides those `taken`, that bear on where a connection leads or who logs in. */
+/** Returns the options, other than those in `handled`, that can affect the destination or the login. */
 export const otherSshOptions = ({ options }: SshArguments, taken: readonly string[]): string[] =>
   [...options]
     .filter(([name, value]) => !taken.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
@@ -47,7 +47,7 @@ export const otherSshOptions = ({ options }: SshArguments, taken: readonly strin
 export const isPortNumber = (text: string): boolean =>
   /^\d{1,5}$/.test(text) && Number(text) > 0 && Number(text) < 65536;
 
-/** `[ssh://][user@]host[:port]`; undefined for anything else. */
+/** Parses `[ssh://][user@]host[:port]`. Returns undefined for any other text. */
 export function readJumpHost(text: string): Bastion | undefined {
   const [, user, plain, bracketed, port] =
     /^(?:ssh:\/\/)?(?:(\w[\w.@-]*)@)?(?:(\w[\w.-]*)|\[([\w:.]+)\])(?::(\d{1,5}))?$/.exec(text) ?? [];
@@ -56,7 +56,7 @@ export function readJumpHost(text: string): Bastion | undefined {
   return { host, ...(user !== undefined && { user }), ...(port !== undefined && { port: Number(port) }) };
 }
 
-/** The bastion of `ssh -W %h:%p bastion`; undefined for a command that does anything more, or something else. */
+/** Extracts the bastion from `ssh -W %h:%p bastion`. Returns undefined for any other command. */
 export function bastionOfProxyCommand(command: string): Bastion | undefined {
   const rest = /^\s*(?:exec\s+)?(?:\/usr\/bin\/|\/bin\/)?ssh\s([^$`;&|<>()]*)$/.exec(command)?.[1];
   const read = rest === undefined ? undefined : readSshArguments(rest);

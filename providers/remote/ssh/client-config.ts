@@ -1,4 +1,4 @@
-/** What OpenSSH's client configuration, `~/.ssh/config`, says of a host. `ssh -G` reads it, and connects to nothing. */
+/** Reads a host's options from the OpenSSH client configuration (`~/.ssh/config`) with `ssh -G`, without connecting. */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -10,37 +10,37 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
 import { administratorsEnvironment } from "../machine/local-host.ts";
 
-/** Option, in small letters → its values. */
+/** Maps a lowercase option name to its values. */
 export type ClientOptions = ReadonlyMap<string, readonly string[]>;
 
-/** Seconds for one answer: `Match exec` may run anything. */
+/** Timeout for `ssh -G` in seconds. It is needed because `Match exec` can run any command. */
 const answerDeadline = 20;
-/** A name that no configuration has. */
+/** A placeholder user name that no real configuration contains. */
 const noUser = "openshift-masters-no-user";
 
-/** Each question is asked once, so that a run reaches a host in the same way from its start to its end. */
+/** Caches every result, so that a host is reached in the same way throughout a run. */
 export class ClientConfig {
-  /** Undefined: the files that ssh reads by itself. */
+  /** Undefined if ssh should read its default configuration files. */
   readonly #file: string | undefined;
   readonly #answers = new Map<string, Promise<ClientOptions>>();
 
-  /** @param config `ssh.config` of the settings */
+  /** @param config the value of the setting `ssh.config` */
   constructor(config: true | string) {
     const usual = expandHome("~/.ssh/config");
     if (config !== true) this.#file = resolve(expandHome(config));
-    // ssh ignores HOME, which every other `~` of the settings follows
+    // ssh ignores $HOME, but every other `~` in our settings expands to $HOME, so pass the file explicitly.
     else if (existsSync(usual) && homedir() !== userInfo().homedir) this.#file = usual;
   }
 
-  /** What ssh does without any configuration. @throws Refusal */
+  /** Returns ssh's built-in defaults. @throws Refusal */
   defaults(): Promise<ClientOptions> {
     return this.#once("", () => askSsh("/dev/null", "localhost", []));
   }
 
   /**
-   * The options that the configuration sets for a host, without ssh's defaults.
-   * @param user who logs in, if that is settled: `Match user` depends on it
-   * @throws Refusal when ssh is missing or does not take the configuration
+   * Returns the options that the configuration sets for a host, without ssh's defaults.
+   * @param user the login user, if already known, because `Match user` depends on it
+   * @throws Refusal if ssh is not installed or rejects the configuration
    */
   about(host: string, user?: string): Promise<ClientOptions> {
     return this.#once(JSON.stringify([host, user]), async () => {
@@ -55,7 +55,7 @@ export class ClientConfig {
     });
   }
 
-  /** The local user is ssh's default, and may be configured as well: a `User` behind all files shows which. */
+  /** Checks whether `User` is set explicitly: if it is not, a placeholder appended to the files takes effect. */
   async #namesUser(host: string): Promise<boolean> {
     const files = this.#file === undefined ? [expandHome("~/.ssh/config"), "/etc/ssh/ssh_config"] : [this.#file];
     const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
@@ -78,7 +78,7 @@ export class ClientConfig {
 
 function askSsh(file: string | undefined, host: string, more: readonly string[]): Promise<ClientOptions> {
   const refusal = (text: string): Refusal => new Refusal("ssh-config", `ssh.config: ${escapeControls(text)}`);
-  // ssh puts the name into shell commands as it stands
+  // ssh inserts the host name into shell commands without quoting it.
   if (!/^[\w:][\w.:-]*$/.test(host)) return Promise.reject(refusal(`${host} is no name that ssh can be asked about`));
   const words = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...more, "--", host];
   return new Promise((resolve, reject) => {
@@ -101,7 +101,7 @@ function printedOptions(stdout: string): ClientOptions {
   return new Map([...byName].map(([name, lines]) => [name, lines.map(([, , value = ""]) => value)]));
 }
 
-/** Options that decide how a host is reached, and that are followed. */
+/** The ssh options that this program applies when it connects to a host. */
 const followed = [
   ...["hostname", "user", "port", "proxyjump", "proxycommand"],
   ...["identityfile", "identityagent", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile"],
@@ -114,7 +114,7 @@ const notFollowed = [
   ...["KnownHostsCommand", "RevokedHostKeys", "VerifyHostKeyDNS", "StrictHostKeyChecking", "ProxyUseFdpass"],
 ];
 
-/** Those of the options that may decide a log-in for ssh, and have no effect here. */
+/** Returns the configured options that can affect an OpenSSH login, but that this program does not support. */
 export const ignoredOptions = (options: ClientOptions): string[] =>
   notFollowed.filter((name) => {
     const [value] = options.get(name.toLowerCase()) ?? [];

@@ -1,22 +1,22 @@
-/** How a script is put into the one string an SSH exec request carries. */
+/** Encodes a script as the single command string of an SSH exec request. */
 
-/** How a command is sent. */
 export interface Wrapping {
-  /** Run as root by `sudo -n`. */
+  /** Whether to run the script as root with `sudo -n`. */
   readonly become: boolean;
-  /** Seconds after which the host itself ends the command (TERM, 5 s later KILL); undefined = never. */
+  /** Seconds after which the host stops the command (SIGTERM, then SIGKILL 5 s later). Undefined means no limit. */
   readonly deadline?: number | undefined;
-  /** Bytes will be sent to it; otherwise it reads /dev/null. */
+  /** Whether input will be sent to the command. If not, it reads /dev/null. */
   readonly stdin: boolean;
 }
 
 /**
- * The host's own `timeout` bounds the command even when the connection is gone, the user may not signal what sudo
- * started, or sshd knows no signals (before 7.9: RHEL 7). Without coreutils there is only the deadline on our side.
+ * Runs the script under the host's `timeout`. This works even if the connection is lost, the user may not signal a
+ * process started by sudo, or sshd does not forward signals (before 7.9, as on RHEL 7). On a host without coreutils,
+ * only our own timer applies.
  */
 const endedByHost = `command -v timeout >/dev/null 2>&1 && exec timeout -k 5 "$0" /bin/sh -c "$s"; `;
 
-/** Variables of a host's profile that would send curl to a proxy, or etcdctl and oc to another cluster. */
+/** Variables from a host's shell profile that could send curl to a proxy, or etcdctl and oc to another cluster. */
 const misleadingVariables = [
   ...["http", "https", "ftp", "all", "no"].flatMap((scheme) => [`${scheme}_proxy`, `${scheme.toUpperCase()}_PROXY`]),
   ...["API", "CACERT", "CERT", "KEY", "ENDPOINTS", "USER", "PASSWORD", "WRITE_OUT", "HEX", "DEBUG", "DIAL_TIMEOUT"]
@@ -27,13 +27,13 @@ const misleadingVariables = [
   ...["KUBECONFIG", "LANGUAGE", "GREP_OPTIONS", "TAR_OPTIONS", "GZIP", "POSIXLY_CORRECT", "ENV", "BASH_ENV", "CDPATH"],
 ];
 
-/** Programs are found wherever a host has them: sudo's own path leaves out /usr/local/bin. */
+/** Extends PATH with all standard directories, because sudo's default PATH omits /usr/local/bin. */
 const commandEnvironment = `unset ${misleadingVariables.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
 
 /**
- * The command line for a script of POSIX sh. The user's login shell, which reads it first, may be anything: csh minds
- * `!` and newlines inside quotes, fish takes backslashes in them for escapes. So the script travels as `printf %b`
- * octal.
+ * Builds the command line for a POSIX sh script. The user's login shell parses it first, and can be any shell: csh
+ * interprets `!` and newlines inside quotes, and fish interprets backslashes. The script is therefore sent with octal
+ * escapes, and decoded by `printf %b`.
  */
 export function sshCommandLine(script: string, wrapping: Wrapping): string {
   const boot = `${commandEnvironment}s=$(printf %b "$1"); ${wrapping.deadline === undefined ? "" : endedByHost}exec /bin/sh -c "$s"`;
@@ -42,7 +42,7 @@ export function sshCommandLine(script: string, wrapping: Wrapping): string {
   return `exec ${sudo}/bin/sh -c '${boot}' ${String(wrapping.deadline ?? "sh")} '${octal(script)}'${input}`;
 }
 
-/** UTF-8 bytes as they are where every shell leaves them alone within single quotes, else `\0ooo`. */
+/** Escapes as `\0ooo` every UTF-8 byte that some shell could interpret inside single quotes. */
 function octal(script: string): string {
   const bytes = Buffer.from(script, "utf8").toString("latin1");
   return bytes.replace(
@@ -51,7 +51,7 @@ function octal(script: string): string {
   );
 }
 
-/** What sudo said when it would not let the command run at all; undefined = it was not sudo. */
+/** Recognizes the errors that sudo prints when it refuses to run a command. Returns undefined for other output. */
 export function sudoRefusal(stderr: string, user: string): { seen: string; remedy: string } | undefined {
   const allow = `allow it in /etc/sudoers.d: "${user} ALL=(root) NOPASSWD: ALL", or connect as root with become: false`;
   if (/^sudo: .*password is required/m.test(stderr))

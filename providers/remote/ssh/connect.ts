@@ -1,4 +1,4 @@
-/** Opens connections: host key checked, log-in by key or agent, through a bastion if there is one. */
+/** Opens SSH connections: verifies the host key and logs in with a key or an agent, optionally through a bastion. */
 import type { Duplex } from "node:stream";
 import ssh2, {
   type AnyAuthMethod,
@@ -11,21 +11,20 @@ import { SshConnection } from "./connection.ts";
 import type { HostKeyCheck } from "./host-key.ts";
 import type { SshIdentity } from "./private-key.ts";
 
-/** Milliseconds from the first packet to being logged in. */
+/** Milliseconds allowed for connecting and logging in. */
 const connectDeadline = 10_000;
 
-/** Where to connect to. */
 export interface Endpoint {
   readonly user: string;
   readonly address: string;
   readonly port: number;
   readonly check: HostKeyCheck;
   readonly identity: SshIdentity;
-  /** A channel through the bastion or a ProxyCommand, instead of a connection of our own. */
+  /** A stream through a bastion or a ProxyCommand, used instead of a direct TCP connection. */
   readonly sock?: Duplex;
 }
 
-/** There is no connection. Each command that waited for it makes its own RemoteError of this. */
+/** The connection could not be opened. Each command that was waiting for it converts this to a RemoteError. */
 export class NoConnection extends Error {
   override readonly name = "NoConnection";
   readonly remedy: string | undefined;
@@ -36,16 +35,16 @@ export class NoConnection extends Error {
   }
 }
 
-/** The host's key is not the one that is known for it. */
+/** The host's key differs from its key in known_hosts, or is revoked. */
 export class OtherHostKey extends NoConnection {}
 
-/** The host offers only group exchange, which is slow. */
+/** The host offers only Diffie-Hellman group exchange, which is slow. */
 export class OnlyGroupExchange extends NoConnection {}
 
 /**
- * Connects and logs in, within 10 s.
- * @param slowly allow group exchange: checking the host's prime blocks this process for 1 to 5 s
- * @throws OnlyGroupExchange if the host needs that; else NoConnection
+ * Connects and logs in, with a timeout of 10 s (60 s with group exchange).
+ * @param slowKex whether to use group exchange, in which checking the host's prime blocks this process for 1 to 5 s
+ * @throws OnlyGroupExchange if the host requires group exchange; otherwise NoConnection
  */
 export async function openConnection(endpoint: Endpoint, slowly = false): Promise<SshConnection> {
   const { check } = endpoint;
@@ -64,7 +63,7 @@ export async function openConnection(endpoint: Endpoint, slowly = false): Promis
     };
     const patience = slowly ? 60_000 : connectDeadline;
     const timer = setTimeout(() => fail(new Error(`no log-in within ${patience / 1000} s`)), patience);
-    // Stays for the life of the client: an `error` event without a listener would end the process.
+    // This listener is never removed, because an `error` event without a listener would crash the process.
     client.on("error", fail);
     client.once("close", () => fail(new Error("the connection was closed during log-in")));
     client.once("ready", () => {
@@ -81,8 +80,8 @@ export async function openConnection(endpoint: Endpoint, slowly = false): Promis
 }
 
 /**
- * A channel from the bastion to a host, to be the next connection's socket.
- * @throws NoConnection after 10 s at the latest: the bastion's own attempt may take minutes
+ * Opens a tunnel from the bastion to a host, for use as the socket of the next connection.
+ * @throws NoConnection after at most 10 s, because the bastion's own connection attempt can take minutes
  */
 export function openTunnel(bastion: SshConnection, address: string, port: number): Promise<Duplex> {
   return new Promise((resolve, reject) => {
@@ -123,12 +122,12 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
     hostVerifier: (key: Buffer) => check.accepts(key),
     algorithms: {
       ...(check.algorithms.length > 0 && { serverHostKey: check.algorithms }),
-      // the longer the cipher's key, the longer the prime that is asked for: of 8,192 bits it would take a minute
+      // A longer cipher key makes ssh2 request a longer prime, and checking an 8,192-bit prime takes a minute.
       ...(slowly
         ? { kex: [groupExchange], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
         : { kex: { append: [], prepend: [], remove: [groupExchange] } }),
     },
-    // gives up at the fourth beat without an answer: 28 s after the last that was heard
+    // The connection is dropped at the fourth keepalive without a reply, 28 s after the last response.
     keepaliveInterval: 7_000,
     keepaliveCountMax: 3,
   };
@@ -167,11 +166,10 @@ function userAtAddress(endpoint: Endpoint): string {
   return `${endpoint.user}@${endpoint.address}:${String(endpoint.port)}`;
 }
 
-/** One log-in. */
 class LogInAttempt {
   readonly #user: string;
   readonly #identity: SshIdentity;
-  /** What the host still wanted at the end. */
+  /** The authentication methods that the host still required after the last attempt. */
   #wanted: readonly AuthenticationType[] = [];
 
   constructor(user: string, identity: SshIdentity) {
@@ -179,7 +177,7 @@ class LogInAttempt {
     this.#identity = identity;
   }
 
-  /** Offers one way after the other; the last, which is none, makes the host say what it wants. */
+  /** Tries each authentication method in turn. The last one, `none`, makes the host list the methods it requires. */
   offers(): AuthHandlerMiddleware {
     const { keys, agent } = this.#identity;
     const username = this.#user;
@@ -194,7 +192,7 @@ class LogInAttempt {
     };
   }
 
-  /** Undefined: the log-in failed for another reason. */
+  /** Explains an authentication failure. Returns undefined if the login failed for another reason. */
   explain(cause: Error): { seen: string; remedy: string } | undefined {
     const { keys, agentKeys = 0, certificate, passedOver = [] } = this.#identity;
     const user = this.#user;

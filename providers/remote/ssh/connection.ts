@@ -1,20 +1,19 @@
-/** One SSH connection, and who may use it. */
 import { performance } from "node:perf_hooks";
 import type { Client } from "ssh2";
 import { destroySshSocket } from "../library-internals.ts";
 
-/** sshd allows 10 sessions a connection (MaxSessions); two are kept free. */
+/** By default sshd allows 10 sessions per connection (MaxSessions). Two of them are kept free. */
 const mostChannels = 8;
 
-/** A connection that is logged in, shared by several commands at a time. */
+/** An authenticated SSH connection that several commands can use at the same time. */
 export class SshConnection {
   readonly client: Client;
   readonly user: string;
-  /** Why the connection is gone; undefined = as far as we know it is there. */
+  /** The reason why the connection was lost. Undefined while it appears to be open. */
   lost: Error | undefined;
-  /** A command has shown that the login shell prints nothing of its own. */
+  /** True once a command has confirmed that the login shell prints no output of its own. */
   isLoginQuiet = false;
-  /** performance.now() of the last time that a command began or ended. */
+  /** The `performance.now()` at which a command last started or finished. */
   #used = performance.now();
   #limit = mostChannels;
   #busy = 0;
@@ -37,7 +36,7 @@ export class SshConnection {
     for (const next of this.#queue.splice(0)) next();
   }
 
-  /** Waits for a free channel. On return the connection may be lost: see `lost`. */
+  /** Waits for a free channel. The connection can be lost during the wait, so check `lost` afterwards. */
   async enter(): Promise<void> {
     while (this.#busy >= this.#limit && this.lost === undefined) await new Promise<void>((go) => this.#queue.push(go));
     this.#busy += 1;
@@ -50,20 +49,20 @@ export class SshConnection {
     this.#queue.shift()?.();
   }
 
-  /** This sshd allows fewer sessions than we thought. Says whether waiting for another command to end can help. */
+  /** Lowers the channel limit after sshd refused a session. Returns whether waiting for another command can help. */
   narrow(): boolean {
     this.#limit = Math.max(1, this.#busy - 1);
     return this.#busy > 1;
   }
 
-  /** Calls back once when the connection is lost, at once if it is already. @returns a function that unsubscribes */
+  /** Calls `listener` once when the connection is lost, or now if it already is. Returns an unsubscribe function. */
   onLost(listener: (cause: Error) => void): () => void {
     if (this.lost !== undefined) listener(this.lost);
     else this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Closes the connection after so many idle seconds; the next command opens another. */
+  /** Closes the connection if it has been idle for at least `seconds`. The next command opens a new one. */
   rest(seconds: number): void {
     if (this.#busy > 0 || this.lost !== undefined || performance.now() - this.#used < seconds * 1000) return;
     this.#lose(new Error("nobody used it, so it was closed"));
@@ -71,13 +70,13 @@ export class SshConnection {
     setTimeout(() => destroySshSocket(this.client), 2000).unref();
   }
 
-  /** Ends the connection as a broken link does. */
+  /** Drops the connection abruptly, to simulate a network failure. */
   break(): Promise<void> {
     this.client.destroy();
     return new Promise((resolve) => this.onLost(() => resolve()));
   }
 
-  /** Ends the connection, politely for up to 2 s. */
+  /** Closes the connection gracefully, and destroys the socket if that takes more than 2 s. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       if (this.lost !== undefined) {

@@ -1,6 +1,6 @@
 /**
- * The hosts, through SSH: one connection each, opened when first needed, shared by everyone, opened anew after it was
- * lost. Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
+ * The SSH connection pool. Each host has one shared connection, which is opened on first use and reopened if it is
+ * lost. Host keys are always verified, the agent is never forwarded, and commands time out both here and on the host.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../formats/text/refusal.ts";
@@ -18,41 +18,40 @@ import type { HostContext } from "./send-command.ts";
 import { type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
 import { SshHost } from "./ssh-host.ts";
 
-/** All connections of a process. */
 export class Connections {
-  /** Logged-in connections (the bastion's included) and commands sent, so far. */
+  /** The number of connections opened (including those to bastions) and of commands sent so far. */
   readonly stats = { connections: 0, commands: 0 };
-  /** Commands sent to each host, so far. */
+  /** The number of commands sent so far, by host name. */
   readonly sentTo = new Map<string, number>();
   readonly #settings: SshSettings;
   readonly #routes: SshRoutes;
   readonly #hosts = new Map<string, RemoteHost>();
   readonly #journals = new Map<RemoteHost, Journal>();
-  /** Connections that are open or being opened, by host; failed and lost ones are taken out. */
+  /** Connections that are open or being opened, by host. Failed and lost connections are removed. */
   readonly #connections = new Map<string, Promise<SshConnection>>();
   readonly #identities = new Map<string, Promise<SshIdentity>>();
-  /** Queues work that blocks this process for seconds, so that other connections are served in between. */
+  /** Serializes key exchanges that block this process for seconds, so that other connections can run in between. */
   readonly #oneByOne = takingTurns(1);
-  /** Each ProxyCommand may log in to the same bastion, whose sshd drops log-ins beyond 10 at a time (MaxStartups). */
+  /** ProxyCommands may share a bastion, and its sshd drops logins beyond 10 at a time (MaxStartups). */
   readonly #fewAtOnce = takingTurns(5);
   #closed = false;
   #flaws = 0;
   #guard: HostContext["guard"] | undefined;
   readonly #say: (text: string) => void;
 
-  /** @param say reports that a host's journal cannot be written */
+  /** @param log prints a warning when a host's journal cannot be written */
   constructor(settings: SshSettings, say = (text: string): void => console.log(text)) {
     this.#settings = settings;
     this.#routes = new SshRoutes(settings);
     this.#say = say;
   }
 
-  /** From now on it is asked before each command. */
+  /** Sets the check that runs before each command is sent. */
   guardBy(guard: HostContext["guard"]): void {
     this.#guard = guard;
   }
 
-  /** The host of that name and address; nothing is connected yet. */
+  /** Returns the RemoteHost for a target. It does not connect until the first command. */
   host(target: SshTarget): RemoteHost {
     const settings = sshSettingsFor(this.#settings, target.logIn);
     const key = `${target.name} ${target.address} ${JSON.stringify(target.logIn ?? {})}`;
@@ -78,11 +77,7 @@ export class Connections {
     return host;
   }
 
-  /**
-   * The key that a host shows. Only its bastions are logged in to.
-   * @param check decides which type of key is asked for
-   * @throws NoConnection; Refusal
-   */
+  /** Fetches a host's key without logging in. `check` selects the key type. @throws NoConnection or Refusal */
   async shownKey(route: SshRoute, check: HostKeyCheck): Promise<Buffer> {
     const shown: Buffer[] = [];
     const accepts = (key: Buffer): boolean => {
@@ -105,7 +100,7 @@ export class Connections {
       );
   }
 
-  /** Writes the lines that still wait for the hosts' journals; never throws. */
+  /** Flushes the audit lines that are still queued for the hosts' journals. Never throws. */
   async tellJournals(): Promise<void> {
     const waiting = [...this.#journals].filter(([, journal]) => journal.isWaiting);
     await runConcurrently(waiting, journalsAtOnce, async ([host, journal]) => {
@@ -116,7 +111,7 @@ export class Connections {
     });
   }
 
-  /** Hangs up where nothing was sent for so many seconds; the next command connects anew. The bastion stays. */
+  /** Closes the connections that have been idle for `seconds`, except to bastions. The next command reconnects. */
   rest(seconds: number): void {
     for (const [key, connection] of this.#connections)
       if (!isBastion(key))
@@ -126,17 +121,17 @@ export class Connections {
         );
   }
 
-  /** Breaks the connection to a host, as a link breaks: tests ask for that. */
+  /** Drops the connection to a host abruptly. Tests use this to simulate a network failure. */
   async cut(name: string): Promise<void> {
     for (const [key, connection] of this.#connections)
       if (key.startsWith(`${name} `)) await connection.then((opened) => opened.break()).catch(() => undefined);
   }
 
-  /** Ends every connection (within 2 s each) and opens no more; what is running then ends as lost. */
+  /** Closes all connections (within 2 s each) and refuses new ones. Running commands fail as on a lost connection. */
   async close(): Promise<void> {
     this.#closed = true;
     const all = [...this.#connections];
-    // bastions last: the others run through them
+    // Bastions are closed last, because the other connections go through them.
     for (const last of [false, true])
       await Promise.all(all.filter(([key]) => isBastion(key) === last).map(([, connection]) => hangUp(connection)));
   }
@@ -185,7 +180,7 @@ export class Connections {
     });
   }
 
-  /** Undefined where the host is connected to directly. No command is sent to a bastion: it may allow none. */
+  /** Returns undefined for a direct connection. No command is run on a bastion, because it may not allow any. */
   async #socketFor({ through, proxyCommand, address, port }: SshRoute): Promise<Duplex | undefined> {
     if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand);
     const bastion = await this.#connection(bastionKey(through), () => this.#logIn(through)).catch((error: unknown) => {
@@ -196,13 +191,12 @@ export class Connections {
   }
 }
 
-/** Hosts whose journals are written at the same time. */
 const journalsAtOnce = 20;
 
-/** So many hosts whose journals cannot be written are reported one by one. */
+/** The maximum number of hosts for which a journal write failure is reported. */
 const mostJournalReports = 5;
 
-/** No host has such a key: their names hold no blank. */
+/** The leading space keeps this map key distinct from those of hosts, whose names contain no spaces. */
 const bastionKey = ({ id }: BastionRoute): string => ` bastion ${id}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 

@@ -1,4 +1,4 @@
-/** A promise and its ends, for what comes by callbacks. (Promise.withResolvers, which Node 20 does not have.) */
+/** A substitute for `Promise.withResolvers`, which Node 20 does not have. */
 export function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void; reject: (reason: Error) => void } {
   let resolve: (value: T) => void = () => undefined;
   let reject: (reason: Error) => void = () => undefined;

@@ -1,34 +1,29 @@
-/** One command in one channel: how it begins, what it gives, how it ends. */
+/** Starts and stops a single command on an SSH channel. */
 import type { ClientChannel } from "ssh2";
 import type { SshConnection } from "./connection.ts";
 
-/** How a command ended. There is no code after a signal or a lost connection. */
+/** How a command finished. The exit code is null after a signal or a lost connection. */
 export interface CommandEnding {
   readonly code: number | null;
   readonly signal?: string;
   readonly lost?: Error;
 }
 
-/** A command on its way. Its output must be read, or it never ends. */
+/** The caller must read the command's output, or the command never finishes. */
 export interface RunningCommand {
   readonly channel: ClientChannel;
-  /** Settles when all output has come, or the connection is lost; never rejects. */
+  /** Resolves when all output has arrived or the connection is lost. Never rejects. */
   readonly ended: Promise<CommandEnding>;
 }
 
-/** The command was not begun in time. */
 export class StartTimeout extends Error {
   override readonly name = "StartTimeout";
 }
 
-/** Milliseconds a command has to die by TERM (its traps clean up) before its channel is closed. */
+/** Milliseconds that a command gets to clean up after SIGTERM, before its channel is closed. */
 const grace = 1000;
 
-/**
- * Sends a command.
- * @param patience milliseconds to wait for the channel
- * @throws what ssh2 says (with a numeric `reason` when the host would not open a channel), StartTimeout
- */
+/** @throws StartTimeout, or ssh2's error (which has a numeric `reason` if the host refused to open a channel) */
 export function startCommand(connection: SshConnection, command: string, patience: number): Promise<RunningCommand> {
   return new Promise((resolve, reject) => {
     let late = false;
@@ -36,7 +31,7 @@ export function startCommand(connection: SshConnection, command: string, patienc
       late = true;
       reject(new StartTimeout("the host did not begin the command"));
     }, patience);
-    // ssh2 does not answer on a connection that is being closed
+    // ssh2 never calls back on a connection that is being closed.
     const forget = connection.onLost((cause) => {
       clearTimeout(timer);
       reject(cause);
@@ -58,13 +53,13 @@ export function startCommand(connection: SshConnection, command: string, patienc
 }
 
 /**
- * Ends a command that is no longer wanted: TERM, a second later KILL, and the channel closed. Resolves when it has
- * ended, or the second is over. The signals are a courtesy: sshd passes none on before 7.9 (RHEL 7), nor for root, nor
- * to what sudo started, nor does ssh2 after the end of input. `timeout` on the host (see command-line.ts) is what
- * counts.
+ * Stops a command: sends SIGTERM, and a second later sends SIGKILL and closes the channel. Resolves when the command
+ * exits or that second has passed. The signals are best effort. sshd does not deliver them before 7.9 (RHEL 7), for
+ * root, or to processes started by sudo, and ssh2 sends none once stdin is closed. The reliable limit is `timeout` on
+ * the host (see command-line.ts).
  */
 export function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
-  // Nobody reads on; unread output would keep the channel from ending.
+  // Discard the remaining output, because unread output would keep the channel open.
   channel.resume();
   channel.stderr.resume();
   channel.signal("TERM");
@@ -81,7 +76,7 @@ export function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
   });
 }
 
-/** Whether a refusal to open a channel was the host's word that it has too many (RFC 4254, 5.1), so nothing ran. */
+/** Checks whether the host refused to open a channel (RFC 4254, 5.1), which means that the command did not run. */
 export function isChannelRefused(error: unknown): boolean {
   return error instanceof Error && "reason" in error && typeof error.reason === "number";
 }
@@ -95,7 +90,7 @@ function waitForEnd(connection: SshConnection, channel: ClientChannel): Promise<
     const forget = connection.onLost((lost) => resolve({ code: null, lost }));
     channel.once("close", () => {
       forget();
-      // ssh2 closes every channel when the connection breaks: an earlier exit code does not prove the output whole
+      // ssh2 closes every channel when the connection breaks. The output may then be incomplete despite an exit code.
       resolve(connection.lost === undefined ? ending : { code: null, lost: connection.lost });
     });
   });

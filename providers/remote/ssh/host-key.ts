@@ -1,4 +1,4 @@
-/** Checks a host's key against known_hosts, in the form that ssh2 wants. */
+/** Verifies a host's key against known_hosts, through the interface that ssh2 expects. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { ServerHostKeyAlgorithm } from "ssh2";
@@ -8,30 +8,28 @@ import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 import { findKnownKeys, keyType, type HostKeyVerdict, type KnownKeys } from "./known-hosts.ts";
 
-/** Where a host's key is looked up. */
 export interface HostKeyLookup {
-  /** known_hosts files; the first that has the host decides, and any may revoke a key. */
+  /** The known_hosts files. The first file that lists the host is used, but any of them can revoke a key. */
   readonly files: readonly string[];
-  /** The deciding one first. */
+  /** The host's names and addresses, in order of precedence. */
   readonly names: readonly string[];
   readonly port: number;
-  /** As for ssh, an entry without a port counts where there is none with it. */
+  /** Whether to fall back to an entry without a port if no entry has the port, as OpenSSH does. */
   readonly orWithoutPort?: boolean;
 }
 
-/** What must be true of the key a host shows. */
 export interface HostKeyCheck {
-  /** The signature algorithms that known_hosts has keys for; empty means ssh2's own list, for an unknown host. */
+  /** The signature algorithms that known_hosts has keys for. Empty for an unknown host, to use ssh2's defaults. */
   readonly algorithms: ServerHostKeyAlgorithm[];
-  /** The host verifier. Remembers why it said no. */
+  /** The `hostVerifier` for ssh2. It stores the reason for a rejection, which `refused` returns. */
   accepts(key: Buffer): boolean;
-  /** Why the key was, or would be, refused; undefined = it was accepted or never shown. */
+  /** Returns why the key was rejected, or undefined if it was accepted or the host never presented one. */
   refused(): { verdict: HostKeyVerdict; seen: string; remedy: string } | undefined;
-  /** The keys that the deciding file has for the host. */
+  /** The host's keys in `file`. */
   readonly keys: readonly Buffer[];
-  /** The file that decides. */
+  /** The known_hosts file that the key is checked against. */
   readonly file: string;
-  /** Key types known_hosts has, for messages. */
+  /** The key types that known_hosts has for the host. Used in messages. */
   readonly types: readonly string[];
 }
 
@@ -43,10 +41,7 @@ const algorithmsOf: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> 
   "ssh-rsa": ["rsa-sha2-512", "rsa-sha2-256", "ssh-rsa"],
 };
 
-/**
- * Looks a host up. The files are read each time: what the administrator adds to them counts at the next attempt.
- * @throws Refusal when none of them can be read
- */
+/** Rereads known_hosts on every call, so new entries apply at once. @throws Refusal if no file can be read */
 export async function hostKeyCheck({
   files,
   names,
@@ -125,7 +120,7 @@ function hostKeyRefusal(
   }
 }
 
-/** As ssh-keygen -l prints it. */
+/** Formats the fingerprint as `ssh-keygen -l` does. */
 export function keyFingerprint(key: Buffer): string {
   return `SHA256:${createHash("sha256").update(key).digest("base64").replace(/=+$/, "")}`;
 }

@@ -1,11 +1,10 @@
 /**
- * OpenSSH's known_hosts (sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT"), as far as plain host keys go. `@cert-authority` lines
- * are never taken for host keys: that would trust the authority's own key as if it were the host's.
+ * Parses OpenSSH's known_hosts (sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT"). Only plain host keys are supported.
+ * `@cert-authority` lines are never used as host keys, because that would accept the CA's key as the host's key.
  */
 import { createHmac } from "node:crypto";
 import { memoizeRecent } from "../../formats/collections.ts";
 
-/** One usable line. */
 interface KnownHostsLine {
   readonly line: number;
   readonly revoked: boolean;
@@ -16,27 +15,25 @@ interface KnownHostsLine {
 
 export type HostKeyVerdict = "match" | "unknown" | "mismatch" | "revoked";
 
-/** What known_hosts says about one host. */
+/** The known_hosts entries for one host. */
 export interface KnownKeys {
-  /** Key types (`ssh-ed25519`, `ssh-rsa`, …) there are keys of, in the file's order; empty = unknown host. */
+  /** The types of the keys (`ssh-ed25519`, `ssh-rsa`, …), in file order. Empty if the host is unknown. */
   readonly types: string[];
   readonly keys: Buffer[];
-  /** 1-based lines of those keys. */
+  /** The line numbers of the keys, starting at 1. */
   readonly lines: number[];
-  /** The host is only vouched for by a certificate authority, which is not supported. */
+  /** True if the host matches only an `@cert-authority` line, which is not supported. */
   readonly onlyAuthority: boolean;
-  /** What a key shown by the host (its raw blob) is worth. */
+  /** Checks the raw key that the host presented. */
   accepts(key: Buffer): HostKeyVerdict;
-  /** Who else has this key: `line 3 (master-2.example.com)`; undefined: nobody. */
+  /** Finds another host's entry with this key, and describes it as `line 3 (master-2.example.com)`. */
   ownerOf(key: Buffer): string | undefined;
 }
 
 /**
- * The keys of one host.
- * @param text whole known_hosts file; lines that cannot be read are passed over, as ssh does
- * @param names names and addresses of the host, the one that decides first: where it has a key of the type shown, a key
- *   under a later name does not help
- * @param port where ≠ 22 the names are looked up as `[name]:port`, and only so
+ * @param text the whole known_hosts file. Malformed lines are skipped, as ssh does.
+ * @param names the host's names and addresses. Only the first that has a key of the presented type is checked.
+ * @param port for any port other than 22, the names are looked up only as `[name]:port`
  */
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
   const { entries, authorities } = parseOnce(text);
@@ -64,7 +61,7 @@ export function findKnownKeys(text: string, names: readonly string[], port: numb
   };
 }
 
-/** The type a raw key blob calls itself (RFC 4253, 6.6: a length and a name come first); undefined = not a key. */
+/** Reads the type name at the start of a raw key (RFC 4253, 6.6). Returns undefined if the data is not a key. */
 export function keyType(key: Buffer): string | undefined {
   if (key.length < 4) return undefined;
   const length = key.readUInt32BE(0);
@@ -76,7 +73,7 @@ export function lookupName(name: string, port: number): string {
   return port === 22 ? lower : `[${lower}]:${String(port)}`;
 }
 
-/** Every host is looked up in the same few files. */
+/** The result is cached, because every host is looked up in the same few files. */
 const parseOnce = memoizeRecent(4, parse);
 
 function parse(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
@@ -90,14 +87,14 @@ function parse(text: string): { entries: KnownHostsLine[]; authorities: string[]
     if (marker === "@cert-authority") authorities.push(hosts);
     if (marker !== undefined && marker !== "@revoked") continue;
     const key = Buffer.from(base64, "base64");
-    // A key whose own type differs from its line's is damaged, and ignored.
+    // If the type inside the key differs from the type on its line, the entry is corrupt and is ignored.
     if (keyType(key) !== type) continue;
     entries.push({ line: index + 1, revoked: marker === "@revoked", hosts, type, key });
   }
   return { entries, authorities };
 }
 
-/** Whether the first field of a line means this host: at least one pattern does, and no negated one. */
+/** A line applies to a host if at least one of its patterns matches, and no negated pattern does. */
 function matchesHost(hosts: string, name: string): boolean {
   if (hosts.startsWith("|")) return matchesHash(hosts, name);
   const patterns = hosts.split(",");

@@ -1,6 +1,6 @@
 /**
- * Detects a login shell that prints something, which would become part of every answer. The first command on a
- * connection begins by printing a mark, and whatever precedes that mark is noise.
+ * Detects a login shell that prints text of its own, which would corrupt the output of every command. The first command
+ * on a connection starts by printing a marker, so any text before the marker came from the login shell.
  */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { sshCommandLine } from "./command-line.ts";
@@ -9,15 +9,15 @@ import type { SshConnection } from "./connection.ts";
 import { type RunningCommand, isChannelRefused, startCommand } from "./exec.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 
-/** ASCII's record separator, which no greeting starts with. */
+/** The ASCII record separator, which no login banner starts with. */
 const mark = "\x1e";
 
 export const printMarkShell = "printf '\\036'; ";
 
 /**
- * `collectOutput` for a command that began with `printMarkShell`. A command that printed nothing has failed before the
- * mark, and is left to its caller to report.
- * @throws NoConnection if something else came first
+ * Like `collectOutput`, for a command that starts with `printMarkShell`. Empty output means that the command failed
+ * before it printed the marker, which the caller reports.
+ * @throws NoConnection if other text precedes the marker
  */
 export async function collectMarkedOutput(
   connection: SshConnection,
@@ -37,14 +37,14 @@ export async function collectMarkedOutput(
   );
 }
 
-/** Milliseconds that a command which only prints the mark may take. */
+/** Timeout in milliseconds for the command that only prints the marker. */
 const deadline = 15_000;
-/** More than one SSH packet, so that the start of endless noise is kept. */
+/** The output limit in bytes. It exceeds one SSH packet, so that the start of endless output is kept. */
 const limit = 65_536;
 
 /**
- * Sends the mark in a command of its own. Other faults of the host are left to the next command, which reports them.
- * @throws NoConnection if the shell prints something; ssh2's error if the host has no session free
+ * Checks the login shell with a separate command. Other problems on the host are reported by the next command.
+ * @throws NoConnection if the shell prints something; ssh2's error if the host has no free session
  */
 export async function requireQuietLogin(connection: SshConnection): Promise<void> {
   const line = sshCommandLine(printMarkShell, { become: false, stdin: false });

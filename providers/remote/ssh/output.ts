@@ -3,12 +3,11 @@ import { PassThrough, type Readable } from "node:stream";
 import { deferred } from "./deferred.ts";
 import { stopCommand, type CommandEnding, type RunningCommand } from "./exec.ts";
 
-/** How `collectOutput` ended: whole, or cut off by us. */
 export type CollectedOutput = CommandEnding & {
   readonly stdout: Buffer;
   readonly stderr: Buffer;
   readonly cut?: "deadline" | "limit";
-  /** What went wrong with the stream that fed it; the command was ended then, or had ended by itself. */
+  /** The error from reading the stdin source. The command was then stopped, unless it had already exited. */
   readonly unfed?: Error;
 };
 
@@ -18,7 +17,7 @@ export interface CollectOptions {
   readonly limit: number;
 }
 
-/** Feeds a command and keeps its output, up to `limit` bytes and `deadline` milliseconds. Never rejects. */
+/** Sends stdin and collects the output, up to `limit` bytes and `deadline` milliseconds. Never rejects. */
 export async function collectOutput(running: RunningCommand, options: CollectOptions): Promise<CollectedOutput> {
   const { channel, ended } = running;
   const stdout: Buffer[] = [];
@@ -45,12 +44,12 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
       unfed = error;
       void stopCommand(running).then(() => stopped.resolve({ code: null }));
     });
-    // not `pipeline`: at a failure it would destroy the channel, and with it the exit code and what the command said
+    // `pipeline` is avoided because on a failure it destroys the channel, which loses the exit code and output.
     source.pipe(channel);
     void ended.then(() => source.destroy());
   } else if (options.stdin !== undefined) channel.end(options.stdin);
   const timer = setTimeout(() => cutOff("deadline"), options.deadline);
-  // sshd does not close the channel before the command has ended, however often it is asked to.
+  // sshd ignores requests to close the channel until the command has exited, so do not wait only for `ended`.
   const end = await Promise.race([ended, stopped.promise]);
   clearTimeout(timer);
   return {
@@ -62,12 +61,12 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
   };
 }
 
-/** Why a stream was given up. */
+/** The reason why a stream was aborted. */
 export type Stall = "deadline" | "idle" | "reader";
 
 /**
- * The command's output with back-pressure, watched: `stalled` is called at most once, when `deadline` or `idle`
- * (milliseconds) has passed or the reader went away; the command is then ended.
+ * Streams a command's output with back-pressure. If the `deadline` or `idle` timeout (in milliseconds) expires, or the
+ * reader closes the stream, the command is stopped and `onStall` is called once.
  */
 export function watchOutput(
   running: RunningCommand,
@@ -84,7 +83,7 @@ export function watchOutput(
     stalled(why);
   };
   let quiet = 0;
-  // Counted in steps, so that a reader who is not ready for more does not look like a silent host.
+  // Idle time is counted in ticks, so that time spent waiting for a slow reader does not count against the host.
   const step = Math.max(10, Math.min(1000, options.idle / 4));
   const pulse = setInterval(() => {
     quiet = stdout.writableNeedDrain ? 0 : quiet + step;
@@ -93,7 +92,7 @@ export function watchOutput(
   const timer = setTimeout(() => giveUp("deadline"), options.deadline);
   channel.on("data", () => (quiet = 0));
   const stderr = keepTail(channel.stderr, () => (quiet = 0));
-  // The stream itself is ended by the caller, once the exit code is known to be there.
+  // The caller ends the stream, once it has the exit code.
   channel.pipe(stdout, { end: false });
   stdout.on("error", () => undefined);
   stdout.once("close", () => giveUp("reader"));
@@ -105,7 +104,7 @@ export function watchOutput(
   return { stdout, stderr };
 }
 
-/** The last 64 KiB of a stream, as text. */
+/** Keeps the last 64 KiB of a stream, and returns a function that reads them as text. */
 export function keepTail(stream: Readable, heard: () => void = () => undefined): () => string {
   let kept = Buffer.alloc(0);
   stream.on("data", (chunk: Buffer) => {
@@ -115,7 +114,7 @@ export function keepTail(stream: Readable, heard: () => void = () => undefined):
   return () => kept.toString("utf8");
 }
 
-/** The first line of a stream, without its end; undefined when 64 KiB hold none. The rest is read and dropped. */
+/** Returns the first line without its newline, or undefined after 64 KiB without one. Discards later output. */
 export function readFirstLine(stream: Readable): Promise<{ text: string } | undefined> {
   return new Promise((resolve) => {
     let text = Buffer.alloc(0);

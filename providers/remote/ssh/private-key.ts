@@ -1,4 +1,4 @@
-/** How we log in: with a private key, an agent, or both. */
+/** Loads the SSH credentials: a private key, an agent, or both. */
 import { existsSync } from "node:fs";
 import { access, readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -8,39 +8,36 @@ import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 
-/** The keys that a host is to be offered. */
+/** The keys to offer to a host. */
 export interface KeyChoice {
   readonly privateKeyPath: string | undefined;
   readonly agent: boolean | undefined;
-  /** Those that ssh would try besides, where its configuration is followed. */
+  /** The additional keys that OpenSSH would try. Only present if the setting `ssh.config` is enabled. */
   readonly ofSsh?: KeysOfSsh | undefined;
 }
 
 interface KeysOfSsh {
   readonly files: readonly string[];
-  /** The agent's. */
+  /** The path of the agent's socket. */
   readonly socket: string | undefined;
-  /** `IdentitiesOnly`: of the agent's keys only those of the files. */
+  /** The option `IdentitiesOnly`: an agent key is used only if it matches one of `files`. */
   readonly onlyFiles: boolean;
 }
 
-/** The part of ssh2's configuration that logs in. */
+/** The credentials that are passed to ssh2. */
 export interface SshIdentity {
   readonly keys: readonly ParsedKey[];
   /** The agent, or the path of its socket. */
   readonly agent?: BaseAgent | string;
-  /** Why files of ssh's configuration could not be used. */
+  /** One message for each key file that was skipped because it could not be loaded. */
   readonly passedOver?: readonly string[];
-  /** Keys that the agent offers. */
+  /** The number of keys that the agent offers. */
   readonly agentKeys?: number;
-  /** A certificate that lies beside the private key. ssh2 cannot show it to a host. */
+  /** The path of a certificate next to the private key. ssh2 cannot present certificates to a host. */
   readonly certificate?: string;
 }
 
-/**
- * Reads and checks the key, so that a wrong one is reported before any host is connected to.
- * @throws Refusal naming the file, or the variable, and the remedy
- */
+/** Reads and validates the key before any connection is opened. @throws Refusal if the key cannot be used */
 export async function loadIdentity(settings: KeyChoice, passphrase: string | undefined): Promise<SshIdentity> {
   if (settings.ofSsh !== undefined) return loadAsSsh(settings, settings.ofSsh, passphrase);
   const socket = process.env["SSH_AUTH_SOCK"] ?? "";
@@ -64,7 +61,7 @@ export async function loadIdentity(settings: KeyChoice, passphrase: string | und
   );
 }
 
-/** A key that cannot be used is passed over, as ssh does: the agent may hold it. */
+/** Loads keys as OpenSSH does: a key file that cannot be loaded is skipped, because the agent may hold that key. */
 async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string | undefined): Promise<SshIdentity> {
   const own = choice.privateKeyPath === undefined ? [] : [resolve(expandHome(choice.privateKeyPath))];
   const files = [...new Set([...own, ...ofSsh.files.filter((file) => existsSync(file))])];
@@ -95,7 +92,7 @@ async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
   return key instanceof Error ? undefined : key;
 }
 
-/** Offers the wanted keys first, or only them: a host ends the log-in after six wrong ones. */
+/** Offers the preferred keys first, or only those, because sshd aborts the login after six rejected keys. */
 class ChoosingAgent extends ssh2.OpenSSHAgent {
   readonly #wanted: readonly (ParsedKey | undefined)[];
   readonly #only: boolean;
@@ -117,7 +114,7 @@ class ChoosingAgent extends ssh2.OpenSSHAgent {
   }
 }
 
-/** @throws Refusal when no agent answers */
+/** @throws Refusal if the agent does not respond */
 function keysIn(socket: string): Promise<number> {
   return new Promise((resolve, reject) => {
     ssh2.createAgent(socket).getIdentities((cause, keys) => {
@@ -134,7 +131,7 @@ function keysIn(socket: string): Promise<number> {
   });
 }
 
-/** @param setting where the path is configured, for messages */
+/** @param setting the name of the setting that holds the path, for error messages */
 async function loadKey(
   configured: string,
   passphrase: string | undefined,

@@ -1,18 +1,18 @@
-/** Runs a `ProxyCommand` of ssh's configuration. The host's key is verified through it, as on any other connection. */
+/** Runs a `ProxyCommand` from the ssh configuration. The host key is verified as on any other connection. */
 import { spawn } from "node:child_process";
 import { Duplex } from "node:stream";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { administratorsEnvironment, signalGroup } from "../machine/local-host.ts";
 
-/** The command's input and output; it is ended with them. Its text is in no error: it may hold a password. */
+/** Closing the returned stream stops the command. Errors never quote the command, as it may contain a password. */
 export function startProxyCommand(command: string): Duplex {
   const { SHELL = "" } = process.env;
   const shell = /sh$/.test(SHELL) ? SHELL : "/bin/sh";
-  // in a group of its own, Ctrl-C does not cut the step that is being finished
+  // The command gets its own process group, so that Ctrl-C does not break the step that is still finishing.
   const child = spawn(shell, ["-c", `exec ${command}`], { env: administratorsEnvironment(), detached: true });
   const stream = new Duplex({
     read: () => child.stdout.resume(),
-    // a broken pipe is told by the command's end
+    // A broken pipe is ignored here, because it is reported when the command exits.
     write: (chunk: Buffer, _encoding, done) => child.stdin.write(chunk, () => done()),
     final: (done) => child.stdin.end(() => done()),
     destroy(error, done) {

@@ -1,6 +1,6 @@
 /**
- * How a host is reached: where, as whom, with which keys and through what. Its own settings count first, then the
- * common ones, then ssh's configuration if `ssh.config` is set, then our defaults.
+ * Determines how to reach a host: address, user, keys and bastions. The order of precedence is the host's own settings,
+ * the common settings, the OpenSSH configuration (if `ssh.config` is set), and our defaults.
  */
 import { homedir, hostname } from "node:os";
 import { dirname, resolve } from "node:path";
@@ -19,40 +19,40 @@ export interface SshRoute {
   readonly port: number;
   readonly keys: KeyChoice;
   readonly hostKey: HostKeyLookup;
-  /** The last bastion on the way. */
+  /** The last bastion before this host. */
   readonly through?: BastionRoute;
-  /** A shell command whose input and output are the connection. */
+  /** A shell command whose stdin and stdout carry the connection. */
   readonly proxyCommand?: string;
-  /** ssh's configuration says something of this host. */
+  /** True if the OpenSSH configuration sets a supported option for this host. */
   readonly isConfigured: boolean;
-  /** Options of that configuration that have no effect here. */
+  /** The options in the OpenSSH configuration that this program does not support. */
   readonly ignored: readonly string[];
 }
 
 export interface BastionRoute extends SshRoute {
-  /** The same for all hosts that share one connection to it. */
+  /** Hosts whose bastions have the same id share one connection to the bastion. */
   readonly id: string;
 }
 
-/** The bastions in their order, then the host. */
+/** Returns the bastions in connection order, followed by the host itself. */
 export const hopsOf = (route: SshRoute): SshRoute[] => [...(route.through ? hopsOf(route.through) : []), route];
 
-/** Bastions one behind the other; more are taken for a circle. */
+/** A longer chain of bastions is treated as a loop. */
 const mostBastions = 8;
 const noOptions: ClientOptions = new Map();
 
-/** One host on the way. */
+/** The input for resolving one hop of a route, which is either a bastion or the target host. */
 interface HopQuestion {
-  /** Its name in known_hosts. */
+  /** The host's name in known_hosts. */
   readonly name: string;
-  /** The word that ssh was asked about. */
+  /** The host name that was passed to `ssh -G`. */
   readonly word: string;
   readonly address: string;
   readonly settings: SshSettings;
   readonly options: ClientOptions;
-  /** Undefined: as the options say. */
+  /** If undefined, the bastions are taken from `options`. */
   readonly bastions: readonly Bastion[] | undefined;
-  /** How many hosts lie behind it. */
+  /** The number of hops from this host to the target, which is 0 for the target itself. */
   readonly depth: number;
 }
 
@@ -66,7 +66,7 @@ export class SshRoutes {
     this.#config = config === false ? undefined : new ClientConfig(config);
   }
 
-  /** @throws Refusal when ssh's configuration cannot be read or followed */
+  /** @throws Refusal if the OpenSSH configuration cannot be read or applied */
   async to({ name, address, logIn = {} }: SshTarget): Promise<SshRoute> {
     const settings = sshSettingsFor(this.#settings, logIn);
     const { sshAddress } = logIn;
@@ -82,7 +82,7 @@ export class SshRoutes {
     return (await this.#config?.about(host, user)) ?? noOptions;
   }
 
-  /** Where the name shows no way, the address fills in what is not said of this name in particular. */
+  /** Unless the name's options define a route, merges in the address's options. Name-specific options win. */
   async #aboutBoth(name: string, address: string, user: string | undefined): Promise<ClientOptions> {
     const ofName = await this.#about(name, user);
     if (["hostname", "proxyjump", "proxycommand"].some((option) => ofName.has(option))) return ofName;
@@ -117,7 +117,7 @@ export class SshRoutes {
       hostKey: {
         files: knownHosts === undefined ? knownHostsInOptions(options, defaults) : [knownHosts],
         ...(defaults && { orWithoutPort: true }),
-        // ssh looks an alias up without the port
+        // ssh looks up a HostKeyAlias without the port.
         ...(alias === undefined ? { names: [...new Set([name, address])], port } : { names: [alias], port: 22 }),
       },
       ...(through && { through }),
@@ -127,7 +127,7 @@ export class SshRoutes {
     };
   }
 
-  /** The route to the last of them. @param behind the settings of the host behind it, whose key it shares by default */
+  /** Returns the route to the last bastion. By default, it uses the key of the host behind it (`nextHop`). */
   async #bastion(all: readonly Bastion[], behind: SshSettings, depth: number): Promise<BastionRoute | undefined> {
     const last = all.at(-1);
     if (last === undefined) return undefined;
@@ -145,7 +145,7 @@ export class SshRoutes {
   }
 }
 
-/** What `%h` and the like stand for. */
+/** The values of ssh's `%` tokens, such as `%h`. */
 type PercentTokens = Readonly<Record<string, string>>;
 
 const expandTokens = (text: string, tokens: PercentTokens, spell = (value: string): string => value): string =>
@@ -154,7 +154,7 @@ const expandTokens = (text: string, tokens: PercentTokens, spell = (value: strin
 const expandPathTokens = (text: string, tokens: PercentTokens): string =>
   expandTokens(text, tokens).replace(/\$\{(\w+)\}/g, (whole, name: string) => process.env[name] ?? whole);
 
-/** Undefined: none, or a command that has to be run. */
+/** Returns undefined if there is no bastion, or if the ProxyCommand has to be run as a command. */
 function bastionsInOptions(options: ClientOptions, tokens: PercentTokens): Bastion[] | undefined {
   const [jumps] = options.get("proxyjump") ?? [];
   if (jumps === undefined) {
@@ -183,7 +183,7 @@ function keysInOptions(
   const variable = /^(?:\$\w+|SSH_AUTH_SOCK)$/.test(agent) ? agent.replace("$", "") : undefined;
   const socket = variable === undefined ? expandPathTokens(agent, tokens) : process.env[variable];
   const files = options.get("identityfile") ?? defaults.get("identityfile") ?? [];
-  // a file for `ssh -F` is mostly used from its own folder
+  // A file for `ssh -F` is usually used from its own folder, so relative key paths are also tried there.
   const folders = typeof config === "string" ? [".", dirname(expandHome(config))] : ["."];
   const paths = files.map((file) => expandHome(expandPathTokens(file, tokens)));
   return {
@@ -193,7 +193,7 @@ function keysInOptions(
   };
 }
 
-/** `/dev/null` is there to switch the check off, which cannot be done here. */
+/** `/dev/null` is ignored: it is used to disable host key checking, which this program does not allow. */
 function knownHostsInOptions(options: ClientOptions, defaults = noOptions): string[] {
   const filesOf = (lines: readonly string[] = []): string[] =>
     lines.flatMap((line) => line.split(/ (?=[/~.])/)).filter((file) => file !== "/dev/null" && file !== "none");

@@ -1,4 +1,4 @@
-/** Sends a command over the host's connection, and turns what goes wrong into a RemoteError. */
+/** Sends a command over the host's connection, and converts failures to a RemoteError. */
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { FaultKind } from "../fault-injection/faults.ts";
@@ -13,63 +13,60 @@ import { collectMarkedOutput, printMarkShell, requireQuietLogin } from "./login-
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 import type { SshSettings } from "./settings.ts";
 
-/** What a host's commands need. */
 export interface HostContext {
   readonly name: string;
   readonly settings: SshSettings;
-  /** The connection there is, or a new one. */
+  /** Returns the host's shared connection, and opens it if necessary. */
   readonly open: () => Promise<SshConnection>;
-  /** A connection that nobody else uses. */
+  /** Returns a second connection, which ordinary commands do not use. */
   readonly openAside: () => Promise<SshConnection>;
-  /** May what was decided at that moment still be sent? Undefined = yes; else it is known when this resolves. */
+  /** Checks that a command issued at `issuedAt` may still be sent: undefined if so, else a promise that may reject. */
   readonly guard: (decided: Moment) => Promise<void> | undefined;
-  /** Called after a command was sent; in a lab it may return a fault to bring about. */
+  /** Called after a command was sent. In a lab, it can return a fault to simulate. */
   readonly sent: (changes: boolean) => FaultKind | undefined;
-  /** Lines that wait for its journal. */
+  /** The audit lines that are queued for the host's journal. */
   readonly journal: Journal;
 }
 
-/** What must not appear in a message about a command: its own secrets, and our passphrase. */
+/** Returns the values to redact from messages: the command's secrets and the SSH key's passphrase. */
 export const secretsOf = ({ sshPassphrase }: SshSettings, ofCommand: readonly string[] = []): string[] => [
   ...ofCommand,
   ...(sshPassphrase === undefined ? [] : [sshPassphrase]),
 ];
 
-/** What is to be sent. */
 export interface CommandToSend {
   readonly what: string;
-  /** What the caller wrote, for messages. */
+  /** The script as the caller wrote it. Used in messages. */
   readonly script: string;
-  /** What goes over the wire, with this shell text before the script. */
+  /** Builds the SSH command line, with the shell code `prefix` inserted before the script. */
   readonly line: (prefix: string) => string;
   /** It only reads, and `collect` reads its output, so it can check the login shell on the way. */
   readonly isQuery: boolean;
-  /** Seconds the host may take to begin. */
+  /** Seconds to wait for the host to start the command. */
   readonly deadline: number;
   /** It may change something. */
   readonly changes: boolean;
   readonly secrets?: readonly string[] | undefined;
 }
 
-/** A command that was sent; it knows its name and its age. */
 export interface SentCommand {
   readonly running: RunningCommand;
-  /** performance.now() when it was sent. */
+  /** The `performance.now()` at which the command was sent. */
   readonly since: number;
   readonly fail: (f: Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause">) => RemoteError;
   /** Reads the whole output. @throws RemoteError if the login shell prints something */
   readonly collect: (options: CollectOptions) => Promise<CollectedOutput>;
-  /** It ended when it should not have, with that code, or without any. */
+  /** Builds the error for a command that exited unexpectedly, with or without an exit code. */
   readonly failEnded: (end: CommandEnding, output: string) => RemoteError;
 }
 
-/** A refused session is retried even if no other of ours is open: the last one may not have ended there yet. */
+/** A refused session is retried even if we have no other session open, as sshd may still be closing the last one. */
 const mostRetries = 10;
 const secondsBetweenRetries = 0.2;
 
 /**
- * Sends a command, waiting for its turn. A connection lost before that is replaced; afterwards nothing is sent twice.
- * @throws RemoteError `not-done` or `unknown`; Refusal
+ * Waits for a free channel and sends a command. Reconnects if needed before sending, but never sends a command twice.
+ * @throws RemoteError with the outcome `not-done` or `unknown`; Refusal
  */
 export async function sendCommand(context: HostContext, intent: CommandToSend): Promise<SentCommand> {
   const { settings } = context;
@@ -132,19 +129,19 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
   }
 }
 
-/** An injected fault: the command runs to its end on the host, and its whole answer is lost. */
+/** Simulates a fault in which the command completes on the host, but its response is lost. */
 const withLostAnswer = (running: RunningCommand): RunningCommand => ({
   ...running,
   ended: running.ended.then(({ lost = new Error("fault: the answer was lost") }) => ({ code: null, lost })),
 });
 
-/** The guard did not let the command be sent. */
+/** The guard did not allow the command to be sent. */
 class Forbidden extends Error {}
 
-/** The connection was lost while we waited for our turn. */
+/** The connection was lost while the command was waiting for a free channel. */
 class Unsent extends Error {}
 
-/** A function, since the answer changes between two awaits and the compiler would not expect that. */
+/** This is a function because TypeScript would otherwise assume that `lost` cannot change across an `await`. */
 function isLost(connection: SshConnection): boolean {
   return connection.lost !== undefined;
 }

@@ -1,14 +1,14 @@
 import type { LogInSettings } from "../../formats/settings.ts";
 
-/** How the hosts are reached; `~` in paths is the home of whoever runs pulumi. */
+/** In paths, `~` is the home directory of the user who runs pulumi. */
 export interface SshSettings {
-  /** Follow `~/.ssh/config`, or this file in its place, in what is not set here. */
+  /** Takes options that are not set here from `~/.ssh/config` (if true), or from the file at this path. */
   readonly config?: boolean | string | undefined;
   readonly user?: string | undefined;
-  /** Run every command as root by `sudo -n`. */
+  /** Whether to run every command as root with `sudo -n`. */
   readonly become: boolean;
   readonly privateKeyPath?: string | undefined;
-  /** Use the keys of the running ssh-agent (SSH_AUTH_SOCK). It is never forwarded. */
+  /** Whether to use the keys of the running ssh-agent (SSH_AUTH_SOCK). The agent is never forwarded. */
   readonly agent?: boolean | undefined;
   readonly sshPassphrase?: string | undefined;
   /** Path of an OpenSSH known_hosts file. */
@@ -19,16 +19,16 @@ export interface SshSettings {
 
 export interface Bastion {
   readonly host: string;
-  /** Absent: as ssh's configuration says, else the local user. */
+  /** Defaults to the user in the OpenSSH configuration, and then to the local user. */
   readonly user?: string | undefined;
   readonly port?: number | undefined;
-  /** Absent: the key of the host behind it. */
+  /** Defaults to the key of the host behind the bastion. */
   readonly privateKeyPath?: string | undefined;
 }
 
 export type HostLogIn = Omit<LogInSettings, "bastion"> & { readonly bastion?: Bastion | false | undefined };
 
-/** The settings of one host. */
+/** Merges a host's own login settings into the common settings. */
 export function sshSettingsFor(common: SshSettings, logIn: HostLogIn = {}): SshSettings {
   const { agent, bastion: usual, ...rest } = common;
   const bastion = logIn.bastion ?? usual;
@@ -37,7 +37,7 @@ export function sshSettingsFor(common: SshSettings, logIn: HostLogIn = {}): SshS
     user: logIn.user ?? common.user,
     port: logIn.port ?? common.port,
     become: logIn.become ?? common.become,
-    // a key of its own is meant instead of the agent's
+    // A host that has its own key uses that key instead of the agent.
     ...(logIn.privateKeyPath === undefined
       ? agent !== undefined && { agent }
       : { privateKeyPath: logIn.privateKeyPath, ...(agent === false && { agent }) }),
@@ -45,10 +45,9 @@ export function sshSettingsFor(common: SshSettings, logIn: HostLogIn = {}): SshS
   };
 }
 
-/** A host by its name and its address in the cluster. */
 export interface SshTarget {
   readonly name: string;
   readonly address: string;
-  /** What it has of its own, over the common settings. */
+  /** The host's own login settings, which override the common settings. */
   readonly logIn?: HostLogIn | undefined;
 }

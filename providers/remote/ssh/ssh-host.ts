@@ -1,4 +1,4 @@
-/** A host through its connection: its commands, and what counts as their failure. */
+/** Implements RemoteHost over SSH, and decides which results of a command are failures. */
 import { performance } from "node:perf_hooks";
 import type { ClientChannel } from "ssh2";
 import { withCommandFault } from "../fault-injection/inject.ts";
@@ -61,7 +61,7 @@ export class SshHost implements RemoteHost {
     const output = outputOf(got.stdout, stderr);
     if (got.cut === "limit")
       throw begun.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
-    // The host's own `timeout` may have been a little faster than our timer.
+    // The host's own `timeout` can fire slightly before our timer.
     if (got.cut === "deadline" || (got.code !== 0 && !got.lost && took >= options.deadline * 1000))
       throw begun.fail({
         outcome: "unknown",
@@ -111,7 +111,7 @@ export class SshHost implements RemoteHost {
     const stderr = () => begun.carried.heard(heard());
     const finished = begun.running.ended.then((end) => {
       if (end.code === null || this.#stoppedBySudo(end.code, stderr())) throw begun.failEnded(end, stderr());
-      // as in `run`: the host's own `timeout` may have been a little faster
+      // As in `run`, the host's own `timeout` can fire slightly before our timer.
       if (end.code !== 0 && performance.now() - begun.since >= options.deadline * 1000)
         throw begun.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
       return { code: end.code, stderr: stderr() };
@@ -125,7 +125,7 @@ export class SshHost implements RemoteHost {
   }
 
   async hold(script: string, options: HoldOptions): Promise<HeldCommand> {
-    // a connection of its own: where sshd allows one session (MaxSessions 1), it would leave none for the commands
+    // Use a separate connection. With `MaxSessions 1`, this command would otherwise block all other commands.
     const aside = { ...this.#context, open: this.#context.openAside };
     const begun = await this.#begin(script, options, { stdin: true, changes: false }, noLines, aside);
     const { channel, ended } = begun.running;
@@ -145,7 +145,7 @@ export class SshHost implements RemoteHost {
     return { line: line.text, ask: askOverChannel(channel), ...releaseAndLoss(begun, stderr) };
   }
 
-  /** Lines that wait for the host's journal are written by the same command, before its script. */
+  /** Sends a script. The same command first writes any audit lines that are queued for the host's journal. */
   async #begin(
     script: string,
     options: { what: string; deadline: number; secrets?: readonly string[] },
@@ -174,14 +174,14 @@ export class SshHost implements RemoteHost {
   }
 }
 
-/** The output to show of a failed command: stderr, or the end of stdout when that is empty. */
+/** Returns the output to show for a failed command: stderr, or the end of stdout if stderr is empty. */
 function outputOf(stdout: Buffer, stderr: string): string {
   if (stderr.trim() !== "") return stderr;
-  // an answer in parts is base64 of whole files, secrets among them
+  // Probes print whole files as base64, and those files can contain secrets.
   return stdout.toString("utf8", Math.max(0, stdout.length - 65_536)).replace(/^[A-Za-z\d+/=]{100,}$/gm, "(encoded)");
 }
 
-/** Each line that comes from now on answers the oldest open question. */
+/** Pairs requests with responses: each line of output answers the oldest pending request. */
 function askOverChannel(channel: ClientChannel): HeldCommand["ask"] {
   const open: (() => void)[] = [];
   channel.on("data", (chunk: Buffer) => {

@@ -4,7 +4,7 @@ import { stopSignal } from "./command.ts";
 import { cacheFolder } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
-/** Runs `work` once no other run on this machine is `doing` the same, and shows that it waits. */
+/** Runs `work` under a machine-wide lock called `name`. While waiting, shows what the other process is `doing`. */
 export async function runAlone<T>(name: string, doing: string, work: () => Promise<T>): Promise<T> {
   let waited = (): void => undefined;
   const wait = () => {

@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { formatDuration } from "../providers/formats/text/duration.ts";
 
-/** A command that failed; the message names it, how it ended and its last lines; `output` has all of them. */
+/** A failed command. The message has the command, its exit status and its last lines. `output` has all its output. */
 export class Failed extends Error {
   override readonly name = "Failed";
   readonly output: string;
@@ -15,30 +15,30 @@ export class Failed extends Error {
 }
 
 export interface ProcessOptions {
-  /** What it is called when it fails; default: its words. */
+  /** The command's name in error messages. The default is its command line. */
   as?: string;
   cwd?: string;
-  /** Added to this process's own environment. */
+  /** Variables to add to this process's environment. */
   env?: Record<string, string>;
-  /** A file all of the output is appended to; its folder is made. */
+  /** A file to which all output is appended. Its folder is created if necessary. */
   log?: string;
-  /** The command and all it started are killed after this time, and the run has failed. */
+  /** After this time, the command and its child processes are killed, and the command counts as failed. */
   timeoutSeconds?: number;
-  /** Not ended because something beside it failed: packages that are half installed are worse than a wait. */
+  /** If true, the command keeps running when a parallel task fails, to avoid half-installed packages. */
   toItsEnd?: boolean;
 }
 
-/** Stopped because work beside it failed: neither a failure of its own nor a reason to try another way. */
+/** The task was stopped because a parallel task failed. This is not its own failure, so no fallback is tried. */
 class Stopped extends Error {
   override readonly name = "Stopped";
 }
 
 const stopSignals = new AsyncLocalStorage<AbortSignal>();
 
-/** Aborted when what runs here is of no use any more: something that it was started `together` with has failed. */
+/** Returns a signal that is aborted when another task of the same `runTogether` call fails. */
 export const stopSignal = (): AbortSignal | undefined => stopSignals.getStore();
 
-/** Runs all at the same time. The first failure stops the others, and is thrown once they have ended. */
+/** Runs all tasks in parallel. The first failure stops the others, and is thrown once they have finished. */
 export async function runTogether(...works: readonly (() => Promise<unknown>)[]): Promise<void> {
   const controller = new AbortController();
   const signal = AbortSignal.any([controller.signal, stopSignal()].filter((signal) => signal !== undefined));
@@ -55,9 +55,7 @@ export async function runTogether(...works: readonly (() => Promise<unknown>)[])
   if (failures.length > 0) throw failures[0];
 }
 
-/**
- * Runs a command to its end, with no stdin, and returns what it printed to stdout; throws `Failed` unless it exits 0.
- */
+/** Runs a command without stdin and returns its stdout. Throws `Failed` unless it exits with 0. */
 export async function runCommand(
   command: string,
   args: readonly string[],
@@ -67,7 +65,7 @@ export async function runCommand(
   stop?.throwIfAborted();
   const started = Date.now();
   if (options.log !== undefined) mkdirSync(dirname(options.log), { recursive: true });
-  // a process group of its own is what lets a time limit, or our own end, reach the grandchildren
+  // A separate process group lets us kill the command's children too, on a timeout or when this process is stopped.
   const child = spawn(command, args, {
     cwd: options.cwd,
     env: { ...process.env, ...options.env },
@@ -95,7 +93,7 @@ export async function runCommand(
   throw new Failed([sentence, ...output.trimEnd().split("\n").slice(-15)].join("\n").trimEnd(), output);
 }
 
-/** How the command ended, undefined when all went well. */
+/** Waits for the command to exit. Returns a description of its failure, or undefined on success. */
 async function endOfChild(
   child: ChildProcess,
   timeoutSeconds: number | undefined,
@@ -127,7 +125,7 @@ async function endOfChild(
   }
 }
 
-/** What ends with this process. */
+/** The child processes to kill when this process is stopped by a signal. */
 const runningChildren = new Set<ChildProcess>();
 const endSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -153,6 +151,6 @@ function killGroup(child: ChildProcess): void {
   try {
     if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
   } catch {
-    // it has just ended by itself
+    // The process has already exited.
   }
 }

@@ -1,4 +1,4 @@
-/** Installs prebuilt programs of conda-forge, if this machine has a conda; each package is pinned by its hash. */
+/** Installs prebuilt programs from conda-forge, if this machine has conda. Each package is pinned by its hash. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { runAlone } from "./alone.ts";
@@ -10,13 +10,13 @@ export interface CondaPackage {
   name: string;
   version: string;
   build: string;
-  /** Hexadecimal, of the package's file for linux-64. */
+  /** The hexadecimal hash of the package file for linux-64. */
   sha256: string;
-  /** Which of its programs are kept. */
+  /** The programs to keep from the package. */
   programs: readonly string[];
 }
 
-/** The one that is found first on PATH; undefined also where there are no packages for this machine. */
+/** Finds micromamba, mamba or conda on PATH. Returns undefined on platforms other than linux-64. */
 export function condaTool(path = process.env["PATH"] ?? ""): string | undefined {
   if (process.platform !== "linux" || process.arch !== "x64") return undefined;
   const folders = path.split(delimiter).filter((folder) => folder !== "");
@@ -26,9 +26,9 @@ export function condaTool(path = process.env["PATH"] ?? ""): string | undefined 
 }
 
 /**
- * The programs are in `folder`: once a machine, by one process at a time, all of them or none.
- * @param tool a `condaTool`
- * @throws Failed when a package cannot be had, or is not the one that is pinned
+ * Installs the programs into `folder` atomically, unless they are already there. Only one process installs at a time.
+ * @param tool the result of `condaTool`
+ * @throws Failed if a package cannot be downloaded, or does not match its pinned hash
  */
 export async function installFromConda(packages: readonly CondaPackage[], folder: string, tool: string): Promise<void> {
   const what = packages.map(({ name, version }) => `${name} ${version}`).join(", ");
@@ -45,12 +45,12 @@ async function installPrograms(packages: readonly CondaPackage[], folder: string
   mkdirSync(unfinished, { recursive: true });
   const at = ["--yes", "--quiet", "--prefix", prefix];
   try {
-    // the programs are linked statically or with libc alone: what the packages depend on would take a minute more
+    // The programs need at most libc, so the dependencies are skipped. Installing them would take another minute.
     const from = ["--override-channels", "--channel", "conda-forge", "--no-deps"];
     const wanted = packages.map(({ name, version, build }) => `${name}=${version}=${build}`);
     await runCommand(tool, ["create", ...at, ...from, ...wanted], {
       env: { CONDA_PKGS_DIRS: join(unfinished, "packages") },
-      // with Go there is another way, and a network slower than a build is not worth a wait
+      // With Go we can build from source instead, so do not wait longer for the network than a build would take.
       timeoutSeconds: hasGo() ? 300 : 1800,
     });
     for (const pinned of packages) verifyPackage(pinned, prefix);
@@ -61,13 +61,13 @@ async function installPrograms(packages: readonly CondaPackage[], folder: string
     rmSync(folder, { recursive: true, force: true });
     renameSync(ready, folder);
   } finally {
-    // the tool keeps a list of all environments of a user
+    // conda keeps a list of the user's environments, so remove this one from it.
     await runCommand(tool, ["env", "remove", ...at]).catch(() => undefined);
     rmSync(unfinished, { recursive: true, force: true });
   }
 }
 
-/** @throws Failed unless the pinned package was installed: not every tool's exit status shows that */
+/** @throws Failed unless the pinned package was installed. Not every conda tool reports that in its exit code. */
 function verifyPackage({ name, version, build, sha256 }: CondaPackage, prefix: string): void {
   const record = join(prefix, "conda-meta", `${name}-${version}-${build}.json`);
   if (!existsSync(record)) throw new Failed(`${name} ${version} was not installed from conda-forge`);

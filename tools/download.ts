@@ -1,4 +1,4 @@
-/** Official releases: an archive, verified against the hash its release notes publish, of which some files are kept. */
+/** Downloads an official release archive, verifies it against its published hash, and extracts selected files. */
 import { createHash } from "node:crypto";
 import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -8,30 +8,30 @@ import { Failed, runCommand, stopSignal } from "./command.ts";
 import { cacheFolder, hasGo } from "./needs.ts";
 
 export interface ReleaseArchive {
-  /** Of a `.tar.gz`. */
+  /** The URL of a `.tar.gz` file. */
   url: string;
-  /** Hexadecimal. */
+  /** The expected hash, in hexadecimal. */
   sha512: string;
-  /** What is kept of it: paths in the archive. */
+  /** The paths in the archive to extract. */
   files: readonly string[];
 }
 
-/** How long a network is waited for. */
+/** The limits at which a slow download is aborted. */
 export interface NetworkLimits {
-  /** Seconds until the answer begins. */
+  /** Seconds to wait for the response to start. */
   answer: number;
-  /** In every `window` of seconds at least so many bytes must come. */
+  /** At least `bytes` bytes must arrive in every period of `window` seconds. */
   window: number;
   bytes: number;
 }
 
-/** With Go, a slow download is given up for a build; without Go it is waited for. */
+/** With Go installed, a slow download is aborted in favor of a build. Without Go, the limits are generous. */
 const usualLimits = (): NetworkLimits =>
   hasGo() ? { answer: 6, window: 10, bytes: 5 * 2 ** 20 } : { answer: 30, window: 60, bytes: 1 };
 
 /**
- * The files are in `folder`: fetched once a machine, by one process at a time, each renamed into place when all are
- * whole. Throws `Failed` when the release cannot be had.
+ * Downloads the files into `folder`, unless they are already there. Only one process downloads at a time, and the files
+ * are moved into place once all are complete. Throws `Failed` if the release cannot be downloaded.
  */
 export async function downloadRelease(
   release: ReleaseArchive,
@@ -66,7 +66,7 @@ async function unpackRelease(
   }
 }
 
-/** Throws `Failed` when the server of this address is out of reach, within the time that an answer is waited for. */
+/** Throws `Failed` if the URL's server does not respond within `answer` seconds. */
 export async function requireAnswer(url: string, { answer } = usualLimits()): Promise<void> {
   const late = AbortSignal.timeout(answer * 1000);
   try {
@@ -78,13 +78,13 @@ export async function requireAnswer(url: string, { answer } = usualLimits()): Pr
   }
 }
 
-/** fetch's own error only says "fetch failed" or "terminated"; its cause says why. */
+/** fetch's own error message is only "fetch failed" or "terminated". The reason is in its `cause`. */
 const withFetchCause = (error: unknown, url: string): unknown =>
   error instanceof TypeError && error.cause instanceof Error
     ? new Failed(`${url} cannot be downloaded: ${error.cause.message}`)
     : error;
 
-/** Returns the sha512 of what came. */
+/** Downloads the URL to `file` and returns its SHA-512. */
 async function fetchInto(file: string, url: string, limits: NetworkLimits): Promise<string> {
   const givenUp = new AbortController();
   const giveUp = (why: string) => givenUp.abort(new Failed(`${new URL(url).host} ${why}`));
@@ -92,7 +92,7 @@ async function fetchInto(file: string, url: string, limits: NetworkLimits): Prom
   const hash = createHash("sha512");
   let timer = setTimeout(() => giveUp(`did not answer within ${limits.answer} s`), limits.answer * 1000);
   try {
-    // the hash is that of the archive, so the server must not compress it again
+    // The hash is of the archive itself, so the server must not compress it again.
     const answer = await fetch(url, { signal, headers: { "accept-encoding": "identity" } });
     clearTimeout(timer);
     if (!answer.ok || answer.body === null) throw new Failed(`${url} answered HTTP ${answer.status}`);

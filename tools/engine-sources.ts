@@ -17,13 +17,13 @@ import { requireAnswer } from "./download.ts";
 import { goBuild } from "./go-build.ts";
 import { cacheFolder, hasGo } from "./needs.ts";
 
-// Where an engine comes from when PATH has none. All of these return a folder that holds `pulumi` and its Node language
-// host, or throw `Failed` or `MissingRequirement`.
+// Ways to get the Pulumi engine if it is not on PATH. Each returns a folder with `pulumi` and its Node language host,
+// or throws `Failed` or `MissingRequirement`.
 
-/** What is downloaded or built; the SDK in package.json is pinned to the same version. */
+/** The version that is downloaded or built. The SDK in package.json is pinned to the same version. */
 export const ENGINE_VERSION = "3.255.0";
 export const DYNAMIC_PROVIDER = "pulumi-resource-pulumi-nodejs";
-/** npm's copy of the dynamic provider, a shell script that starts the program's own SDK. */
+/** The SDK's folder. It has a copy of the dynamic provider, a shell script that starts the program's own SDK. */
 export const sdkFolder = dirname(fileURLToPath(import.meta.resolve("@pulumi/pulumi/package.json")));
 
 const packageFolder = fileURLToPath(new URL("..", import.meta.url));
@@ -35,7 +35,7 @@ export interface CachedEngine {
   origin: "download" | "build";
 }
 
-/** What an earlier run left, the official release first. */
+/** Finds an engine that an earlier run downloaded or built. The official release is preferred. */
 export function cachedEngine(): CachedEngine | undefined {
   const release = join(officialFolder(), "bin");
   if (hasEnginePrograms(release)) return { bin: release, origin: "download" };
@@ -43,14 +43,14 @@ export function cachedEngine(): CachedEngine | undefined {
   return hasEnginePrograms(built) ? { bin: withDynamicProvider(built), origin: "build" } : undefined;
 }
 
-/** In a process of its own: `PulumiCommand.install` knows no time limit and would leave a shell and a curl behind. */
+/** Uses a child process, because `PulumiCommand.install` has no timeout and would leave sh and curl running. */
 export async function downloadEngine(): Promise<string> {
   mkdirSync(cacheFolder(), { recursive: true });
   const unfinished = mkdtempSync(join(cacheFolder(), "pulumi-unfinished-"));
   const program = `
     import { PulumiCommand } from "@pulumi/pulumi/automation/index.js";
     PulumiCommand.install({ root: process.argv[1] }).catch((error) => { console.error(error.message); process.exit(1); });`;
-  // a checkout with Go can build the engine, so it does not wait long; all others depend on the download
+  // A checkout with Go can build the engine, so its timeout is short. Everyone else depends on the download.
   const timeoutSeconds = isCheckout && hasGo() ? 60 : 600;
   try {
     await requireAnswer("https://get.pulumi.com/install.sh");
@@ -67,15 +67,15 @@ export async function downloadEngine(): Promise<string> {
   }
 }
 
-/** How to come by an engine without the download. */
+/** Returns instructions for installing the engine manually. */
 export const engineByHand = (): string =>
   `Install the Pulumi CLI ${ENGINE_VERSION}, so that \`pulumi version\` answers; or unpack its archive, pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz, and move ` +
   `the programs in it to ${join(officialFolder(), "bin")}. Then run this again.`;
 
 /**
- * Two module graphs: 3.68.0 is the last release with the Node language host in the SDK's own module, which the engine
- * of today does not share; it speaks an older protocol of which only policy packs are missed. What both need of others
- * has the same version in both, so that it is compiled once.
+ * Builds from two Go module graphs. The language host is built from 3.68.0, the last release that has it in the SDK's
+ * own module, while the engine needs the current SDK. Its older protocol lacks only policy packs. Shared dependencies
+ * have the same version in both graphs, so that they are compiled only once.
  */
 export async function buildEngine(): Promise<string> {
   const modules = fileURLToPath(new URL("modules", import.meta.url));
@@ -87,7 +87,7 @@ export async function buildEngine(): Promise<string> {
         into: builtEngineFolder,
         diskGiB: 3,
         programs: [{ name: "pulumi", package: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi" }],
-        // without it `pulumi version` prints nothing
+        // Without this flag, `pulumi version` prints nothing.
         ldflags: `-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=v${ENGINE_VERSION}`,
       }),
     () =>
@@ -106,7 +106,7 @@ export async function buildEngine(): Promise<string> {
   return withDynamicProvider(bin);
 }
 
-/** Beside the engine, where official releases have it: met on PATH instead, the engine warns of it on every line. */
+/** Copies the dynamic provider next to the engine, as in official releases. Using it from PATH causes warnings. */
 function withDynamicProvider(bin: string): string {
   const beside = join(bin, DYNAMIC_PROVIDER);
   if (isExecutable(beside)) return bin;
@@ -117,7 +117,6 @@ function withDynamicProvider(bin: string): string {
   return bin;
 }
 
-/** A folder with both programs in it. */
 function hasEnginePrograms(bin: string): boolean {
   return ["pulumi", "pulumi-language-nodejs"].every((name) => isExecutable(join(bin, name)));
 }

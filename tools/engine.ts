@@ -18,25 +18,25 @@ import {
 import { MissingRequirement, compiledModules, isVersionAtLeast } from "./needs.ts";
 import { showProgress, withProgress } from "./say.ts";
 
-/** The oldest, and the first too new, that is accepted on PATH. Older ones have faults in `refresh --run-program`. */
+/** The range of versions that is accepted on PATH. Older versions have bugs in `refresh --run-program`. */
 const OLDEST = "3.231.0";
 const TOO_NEW = "4.0.0";
 
 export interface Engine {
-  /** Folder, or folders as in PATH, with `pulumi` and its Node language host. */
+  /** The folder with `pulumi` and its Node language host, or two folders joined as in PATH. */
   bin: string;
-  /** To be added to the environment of whatever runs `pulumi`; holds the whole PATH. */
+  /** Variables to add to the environment when running `pulumi`. They include a complete PATH. */
   env: Record<string, string>;
   origin: "path" | "download" | "build";
   version: string;
 }
 
-/** How to come by an engine; each part is replaceable in tests. */
+/** The ways to get an engine. Tests can replace each of them. */
 export interface EngineSources {
   path: string;
-  /** What is there already. */
+  /** Finds an engine that is already installed or cached. */
   here: () => FoundEngine | undefined;
-  /** These return the folder that holds the programs. */
+  /** `download` and `build` return the folder that holds the programs. */
   download: () => Promise<string>;
   build: () => Promise<string>;
   /** Only a checkout has the Go modules that a build needs. */
@@ -52,22 +52,22 @@ let engineLookup: { engine: FoundEngine | undefined } | undefined;
 const engineHere = (): FoundEngine | undefined => (engineLookup ??= { engine: findEngineHere(ownPath()) }).engine;
 let engineOfProcess: Promise<Engine> | undefined;
 
-/** Whether `engine` has nothing to download or build. */
+/** Checks whether an engine is available without a download or a build. */
 export const hasEngine = (): boolean => engineHere() !== undefined;
 
-/** The Pulumi engine and its environment; getting it takes minutes on a machine that has none. */
+/** Returns the Pulumi engine and its environment. This can take minutes if it must be downloaded or built. */
 export function engine(): Promise<Engine> {
   engineOfProcess ??= findEngine({ here: engineHere });
   return engineOfProcess;
 }
 
-/** Its program, and the whole environment to run it in. */
+/** Returns the path of `pulumi` and the complete environment to run it in. */
 export async function pulumiProgram(): Promise<{ program: string; env: NodeJS.ProcessEnv }> {
   const { bin, env } = await engine();
   return { program: join(bin.split(delimiter)[0] ?? "", "pulumi"), env: { ...process.env, ...env } };
 }
 
-/** pulumi's output. It gets no input, so it never waits for a passphrase. @throws Error with its complaint */
+/** Returns pulumi's stdout. Its stdin is closed, so it never waits for a passphrase. @throws Error with its stderr */
 export async function askPulumi(words: readonly string[], cwd = process.cwd()): Promise<string> {
   const { program, env } = await pulumiProgram();
   const asked = promisify(execFile)(program, words, { cwd, env, maxBuffer: 2 ** 30 });
@@ -79,7 +79,7 @@ export async function askPulumi(words: readonly string[], cwd = process.cwd()): 
   return stdout;
 }
 
-/** Tries PATH, an earlier run's engine, a download, a build. @throws MissingRequirement when all fail */
+/** Tries PATH, the cache, a download and a build, in that order. @throws MissingRequirement if all of them fail */
 export async function findEngine(sources: Partial<EngineSources> = {}): Promise<Engine> {
   const path = sources.path ?? ownPath();
   const all: EngineSources = {
@@ -144,12 +144,12 @@ async function builtEngine({ build }: EngineSources): Promise<FoundEngine> {
   }
 }
 
-/** What the engine needs to find its parts, and no more. */
+/** Returns the environment variables that the engine needs to find its plugins and start quickly. */
 function engineEnvironment(bin: string, path: string): Record<string, string> {
   const folders = [bin, fileURLToPath(new URL("../node_modules/.bin", import.meta.url))];
   if (folderWith(DYNAMIC_PROVIDER, bin) === undefined) {
-    // an engine from elsewhere that came without it: npm's copy serves, which may have been unpacked without its run
-    // bit
+    // This engine came without the dynamic provider, so use the SDK's copy. That copy may have been unpacked without
+    // its executable bit.
     const provider = join(sdkFolder, DYNAMIC_PROVIDER);
     if (!isExecutable(provider)) chmodSync(provider, 0o755);
     folders.push(sdkFolder);
@@ -162,7 +162,7 @@ function engineEnvironment(bin: string, path: string): Record<string, string> {
   };
 }
 
-/** Node's options, with what lets Pulumi's SDK start in half the time. */
+/** Adds a preload script to NODE_OPTIONS that halves the startup time of Pulumi's SDK. */
 function withQuickerSdk(options: string): string {
   const preload = `--require ${JSON.stringify(fileURLToPath(new URL("quicker-sdk.cjs", import.meta.url)))}`;
   return options.includes(preload) ? options : `${options} ${preload}`.trim();
@@ -172,7 +172,7 @@ function folderWith(program: string, path: string): string | undefined {
   return path.split(delimiter).find((folder) => folder !== "" && isExecutable(join(folder, program)));
 }
 
-/** Some `pulumi` are wrappers that download the real one when asked anything: not for long. */
+/** The call has a timeout because some `pulumi` programs are wrappers that first download the real one. */
 function versionOf(pulumi: string): string | undefined {
   const env = { ...process.env, PULUMI_SKIP_UPDATE_CHECK: "1" };
   const { stdout, status } = spawnSync(pulumi, ["version"], { encoding: "utf8", timeout: 20_000, env });

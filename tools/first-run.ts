@@ -1,4 +1,4 @@
-/** Announces what a first run has to build, with its time and disk space, and how to go on after a failure. */
+/** Announces what a first run has to build, with the time and disk space needed, and how to resume after a failure. */
 import { Failed } from "./command.ts";
 import { cacheFolder } from "./needs.ts";
 
@@ -9,12 +9,12 @@ interface SetupCost {
 
 export interface SetupPart {
   name: string;
-  /** Where it can be had ready made. */
+  /** The cost if a prebuilt version can be downloaded. */
   download?: SetupCost;
   build: SetupCost;
 }
 
-/** Measured on 2 cores, each rounded up. */
+/** The costs were measured on 2 cores and rounded up. */
 export const setupParts = {
   system: { name: "the lab's hosts (Debian packages, file system, images)", build: { minutes: 2, GiB: 4 } },
   kubernetes: { name: "Kubernetes", download: { minutes: 0.5, GiB: 1.5 }, build: { minutes: 7.5, GiB: 5 } },
@@ -22,7 +22,7 @@ export const setupParts = {
   etcd: { name: "etcd 3.2", build: { minutes: 2, GiB: 1 } },
 } as const satisfies Record<string, SetupPart>;
 
-/** The same part where a ready one is had from conda-forge. */
+/** Returns the part with the cost of installing it prebuilt from conda-forge. */
 export const readyMadePart = ({ name }: SetupPart): SetupPart => ({ name, build: { minutes: 0.5, GiB: 1.5 } });
 
 const sum = (costs: readonly SetupCost[]): SetupCost => ({
@@ -32,11 +32,11 @@ const sum = (costs: readonly SetupCost[]): SetupCost => ({
 const costInWords = ({ minutes, GiB }: SetupCost): string =>
   `about ${Math.ceil(minutes)} min and ${Math.ceil(GiB)} GiB of disk`;
 
-/** The cost of these parts if every download works. */
+/** Returns the total cost of these parts if every download works. */
 export const leastCost = (missing: readonly SetupPart[]): SetupCost =>
   sum(missing.map(({ download, build }) => download ?? build));
 
-/** One sentence for people, before any of it is made. */
+/** Returns the message that is shown to the user before the setup starts. */
 export function setupAnnouncement(missing: readonly SetupPart[]): string {
   const names = missing.map(({ name }) => name).join(", ");
   const [least, most] = [leastCost(missing), sum(missing.map(({ build }) => build))].map(costInWords);
@@ -44,7 +44,7 @@ export function setupAnnouncement(missing: readonly SetupPart[]): string {
   return `made once on this machine, and kept in ${cacheFolder()}: ${names}; ${cost}`;
 }
 
-/** The command that runs now, as it was typed. */
+/** Reconstructs the current command as the user typed it. */
 function thisCommand(): string {
   const script = process.env["npm_lifecycle_event"];
   const words = process.argv.slice(2);
@@ -52,7 +52,7 @@ function thisCommand(): string {
   return ["npm run", script, ...(words.length > 0 ? ["--", ...words] : [])].join(" ");
 }
 
-/** The same failure, with the way on; once is enough. */
+/** Appends the command for resuming to a `Failed` error's message, unless it is already there. */
 export function withCommandToGoOn(error: unknown): unknown {
   const wayOn = `\nWhat was made until now is kept. To go on: ${thisCommand()}`;
   if (!(error instanceof Failed) || error.message.endsWith(wayOn)) return error;

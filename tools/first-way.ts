@@ -2,8 +2,8 @@ import { Failed } from "./command.ts";
 import { showProgress } from "./say.ts";
 
 /**
- * What the first of these ways gives that works; a failure before the last one is told.
- * @throws what the last one throws, and at once whatever is no `Failed`
+ * Tries each method in order and returns the first result. A `Failed` error is reported, and the next method is tried.
+ * @throws the last method's error, or immediately any error that is not `Failed`
  */
 export async function firstThatWorks<T>(what: string, ways: readonly (() => Promise<T>)[]): Promise<T> {
   const [way, ...others] = ways;

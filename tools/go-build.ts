@@ -6,37 +6,37 @@ import { OLDEST_GO, cacheFolder, requireMachine } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
 export interface GoProgram {
-  /** File name of the program. */
+  /** The file name of the program. */
   name: string;
-  /** Go package of its `main`; `.` is that of `modules` itself. */
+  /** The Go package that has its `main` function. `.` means the package in the `modules` folder itself. */
   package: string;
 }
 
 export interface GoBuild {
-  /** Folder with the go.mod and go.sum to build from; copied, so that Go never writes into the checkout. */
+  /** The folder with go.mod and go.sum. It is copied, so that Go never writes into the checkout. */
   modules: string;
-  /** Folder under the cache folder, with the version in its name: a program that is there is not built again. */
+  /** The output folder in the cache. Its name must include the version, as existing programs are not rebuilt. */
   into: string;
   programs: readonly GoProgram[];
-  /** What the linker writes into them beyond `-s -w`, e.g. `-X …version.Version=v3.255.0`. */
+  /** Linker flags in addition to `-s -w`, such as `-X …version.Version=v3.255.0`. */
   ldflags?: string;
-  /** Source files of the modules that are built without, e.g. `github.com/coreos/etcd/client/keys.generated.go`. */
+  /** Dependency source files to exclude, such as `github.com/coreos/etcd/client/keys.generated.go`. */
   without?: readonly string[];
-  /** What a build from nothing takes, for the disk check; Go's own caches are most of it. */
+  /** The disk space that a clean build needs, mostly for Go's own caches. */
   diskGiB?: number;
 }
 
-/** GiB that the builds under way here may still take: what has room for each may not have it for all. */
+/** The disk space reserved by running builds. A disk that fits each build alone may not fit all of them. */
 let promisedGiB = 0;
 
-/** Titles of what is to be compiled, the one that is now first: a compiler takes every processor that there is. */
+/** The titles of the queued compilations, the running one first. They run one at a time, as each uses all CPUs. */
 const compilations: string[] = [];
 let lastCompilation: Promise<unknown> = Promise.resolve();
 
 /**
- * The folder with the programs; those that are missing are built now, in one go: once a machine, by one process at a
- * time, each renamed into place when all are whole. Several calls at once download their modules beside each other and
- * compile in turn. Throws `MissingRequirement` when there is no Go or no space, `Failed` when a build fails.
+ * Builds any missing programs and returns their folder. Only one process builds a module at a time, and the programs
+ * are moved into place once all are complete. Concurrent calls download in parallel but compile one at a time. Throws
+ * `MissingRequirement` if Go or disk space is missing, and `Failed` if a build fails.
  */
 export async function goBuild(order: GoBuild): Promise<string> {
   const { modules, into, programs, diskGiB = 1 } = order;
@@ -69,7 +69,7 @@ async function buildGoPrograms(order: GoBuild, folder: string, graph: string): P
   mkdirSync(made);
   const go = (as: string, args: readonly string[], mod = "mod") => {
     const env = { CGO_ENABLED: "0", GOTOOLCHAIN: "local", GOFLAGS: `-buildvcs=false -mod=${mod}`, GOWORK: "off" };
-    // a lab that starts meanwhile has priority: it waits more than it computes
+    // `nice` gives priority to a lab that is starting at the same time, which mostly waits and needs little CPU.
     return runCommand("nice", ["go", ...args], { as, cwd: source, env: { ...env, ...memorySettings() }, log });
   };
   try {
@@ -79,10 +79,10 @@ async function buildGoPrograms(order: GoBuild, folder: string, graph: string): P
       () => go(download, ["mod", "download"]),
       () => compilations[0] ?? `compiling ${what}`,
     );
-    // Go takes no module apart, but a copy of them all
+    // Go does not allow deleting files from a cached module, so they are deleted from a vendored copy.
     if (without.length > 0) await go(`copying the Go modules of ${what}`, ["mod", "vendor"]);
     for (const file of without) rmSync(join(source, "vendor", file));
-    // alone, a program may be called as it likes; several are named after their packages
+    // A single program can be given any name. With several programs, Go names them after their packages.
     const file = ({ name, package: path }: GoProgram) => join(made, programs.length === 1 ? name : basename(path));
     const out = programs.length === 1 && first !== undefined ? file(first) : `${made}/`;
     const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", `-s -w ${ldflags}`.trim(), "-o", out];
@@ -114,5 +114,5 @@ function compileInTurn(title: string, work: () => Promise<unknown>): Promise<unk
   return mine;
 }
 
-/** With memory to spare the compiler collects its garbage less often, which takes a part of its time. */
+/** With enough memory, the compiler runs its garbage collector less often, which makes it faster. */
 const memorySettings = (): Record<string, string> => (process.availableMemory() > 12 * 2 ** 30 ? { GOGC: "400" } : {});

@@ -1,4 +1,4 @@
-// The checkout's npm packages, by package-lock.json: JavaScript for Node 20, because nothing else is there before them.
+// Installs the checkout's npm packages. This is plain JavaScript for Node 20, because it runs before any are installed.
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -14,10 +14,10 @@ const devManifests = join(packageRoot, "tools", "dev");
 const devFolder = join(packageRoot, "node_modules", ".dev");
 const wanted = [22, 18];
 
-/** Something this machine has not got: its message is for people. */
+/** This machine lacks something. The message is shown to the user without a stack trace. */
 export class Missing extends Error {}
 
-/** Brings node_modules up to date, while no other run does. */
+/** Brings node_modules up to date. Only one process does this at a time. */
 export async function installPackages() {
   if (!isCurrent())
     await locked(lockFolder(), install, () => say("another run is installing the npm packages; waiting"));
@@ -34,7 +34,7 @@ function lockHash() {
     .digest("hex");
 }
 
-/** Outside node_modules, which `npm ci` empties, and outside the checkout, which stays clean. */
+/** The lock is outside node_modules, which `npm ci` empties, and outside the checkout, which must stay clean. */
 function lockFolder() {
   const cache = process.env.XDG_CACHE_HOME || join(homedir(), ".cache");
   const checkout = createHash("sha256").update(packageRoot).digest("hex").slice(0, 12);
@@ -42,9 +42,9 @@ function lockFolder() {
 }
 
 async function install() {
-  if (isCurrent()) return; // the run that was waited for has done it
+  if (isCurrent()) return; // Another process installed the packages while we were waiting.
   say("installing the npm packages");
-  rmSync(marker, { force: true }); // first, so that an interrupted install is never taken for a whole one
+  rmSync(marker, { force: true }); // Removed first, so that an interrupted install never looks complete.
   const started = Date.now();
   await cleanInstall(packageRoot);
   await installDevTools();
@@ -81,7 +81,7 @@ function linkDevTool(path) {
 }
 
 async function cleanInstall(folder) {
-  // `npm pack --dry-run` hands its flag down
+  // `--no-dry-run` is needed because `npm pack --dry-run` passes its flag on to nested npm calls.
   const npm = await output("npm", ["ci", "--no-fund", "--no-audit", "--no-dry-run"], folder);
   if (npm.failed?.code === "ENOENT")
     throw new Missing(
@@ -91,11 +91,11 @@ async function cleanInstall(folder) {
     throw new Missing(`${npm.text}\nnpm ci failed (exit ${npm.code}) in ${folder}; its words are above.`);
 }
 
-/** npm's warnings about the user's own settings say nothing about this project: its output is shown on failure only. */
+/** Runs a command and captures its output, because npm warns about user settings that are unrelated to this project. */
 function output(command, args, cwd = packageRoot) {
   return new Promise((resolve) => {
     let text = "";
-    // nothing is compiled here: see prepare.mjs
+    // This variable makes prepare.mjs skip the compilation.
     const env = { ...process.env, OPENSHIFT_MASTERS_SOURCES: "1" };
     const child = spawn(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], env });
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", (part) => (text += part));

@@ -3,36 +3,36 @@ import { existsSync, statfsSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 
-/** Something this machine has not got; the message is one sentence: what is missing, what to do. */
+/** This machine lacks something. The message is one sentence that says what is missing and how to fix it. */
 export class MissingRequirement extends Error {
   override readonly name = "Missing";
 }
 
-/** The oldest Go the committed modules build with (their go.mod says so too). */
+/** The oldest Go version that can build the committed modules. Their go.mod files state the same version. */
 export const OLDEST_GO = "1.26";
 
 export interface Requirements {
-  /** Must run as root. */
+  /** Whether the program must run as root. */
   root?: boolean;
   linux?: boolean;
-  /** The oldest Go that will do, e.g. `"1.26"`. */
+  /** The minimum Go version, such as `"1.26"`. */
   go?: string;
-  /** Free space in GiB, on the disk of `path`. */
+  /** The required free space on the disk of `path`. */
   diskGiB?: number;
-  /** The folder to be written to, existing or not; default: the cache folder. */
+  /** The folder that will be written to, which need not exist yet. The default is the cache folder. */
   path?: string;
 }
 
-/** What is asked of the machine, replaceable in tests. */
+/** Facts about this machine. Tests can replace them. */
 export interface MachineFacts {
   platform: string;
   uid: number;
-  /** As `go version` tells it, e.g. `1.26.8`; undefined without Go. */
+  /** Returns the version from `go version`, such as `1.26.8`, or undefined if Go is not installed. */
   goVersion: () => string | undefined;
   freeGiB: (path: string) => number;
 }
 
-/** Throws `MissingRequirement` for the first thing that is not there. */
+/** Throws `MissingRequirement` for the first requirement that is not met. */
 export function requireMachine(wanted: Requirements, machine: MachineFacts = actualMachine): void {
   if (wanted.linux && machine.platform !== "linux")
     throw new MissingRequirement(
@@ -46,7 +46,7 @@ export function requireMachine(wanted: Requirements, machine: MachineFacts = act
   if (wanted.diskGiB !== undefined) needsDisk(wanted.diskGiB, wanted.path ?? cacheFolder(), machine);
 }
 
-/** Whether what must be built from Go modules can be built here. */
+/** Checks whether a recent enough Go is installed. */
 export function hasGo(machine: MachineFacts = actualMachine): boolean {
   const found = machine.goVersion();
   return found !== undefined && isVersionAtLeast(found, OLDEST_GO);
@@ -85,15 +85,15 @@ const actualMachine: MachineFacts = {
   },
 };
 
-/** Where what was downloaded or built is kept, outside the checkout; its folders carry the version in their names. */
+/** Returns the folder for downloads and builds, outside the checkout. Its subfolders have versions in their names. */
 export function cacheFolder(): string {
   return join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "openshift-masters");
 }
 
-/** Where Node keeps compiled modules: several processes of a run read the same ones. */
+/** Returns the folder for Node's compile cache, which the processes of a run share. */
 export const compiledModules = (): string => process.env["NODE_COMPILE_CACHE"] ?? join(cacheFolder(), "compiled");
 
-/** Compares dotted versions number by number: `1.26.8` is at least `1.26`, `1.9` is not. */
+/** Compares dotted versions numerically: `1.26.8` is at least `1.26`, but `1.9` is not. */
 export function isVersionAtLeast(version: string, wanted: string): boolean {
   const [found, least] = [version, wanted].map((text) =>
     text.split(/[.+-]/).map((part) => Number.parseInt(part, 10) || 0),

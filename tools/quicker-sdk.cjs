@@ -2,11 +2,11 @@
 const Module = require("node:module");
 const { dirname } = require("node:path");
 
-// A checkout says `typescript: false`, which the language host that is built from Go's modules is too old to hear.
+// A checkout sets `typescript: false`, but the language host that we build from source is too old to support that.
 if (process.cwd() === dirname(module.path)) delete process.env.PULUMI_NODEJS_TYPESCRIPT;
 
-// TypeScript and npm, half of the SDK's start, serve three functions that serialize closures: here they are loaded when
-// one is first called. With an SDK that asks for them otherwise, nothing is put off.
+// Loading TypeScript and npm takes half of the SDK's startup time, but only three closure serialization functions need
+// them. They are loaded on first use instead. If a future SDK imports them differently, this has no effect.
 const functionsOf = new Map([
   ["./closure/serializeClosure", ["serializeFunction", "serializeFunctionAsync"]],
   ["./closure/codePaths", ["computeCodePaths"]],

@@ -1,5 +1,5 @@
-// `node tools/run.mjs <script.ts> [args…]`: what every package.json script starts with. Runs on Node 20 with nothing
-// installed: brings node_modules up to date, then runs the script on the Node that came with it.
+// `node tools/run.mjs <script.ts> [args…]`: the launcher for every package.json script. It needs only Node 20. It brings
+// node_modules up to date, and then runs the script with the newer Node that is installed there.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { delimiter, join } from "node:path";
@@ -18,15 +18,15 @@ try {
 }
 
 function pass(script, args) {
-  // type stripping is stable enough for us, and its warning on every line of a session is not for administrators
+  // Type stripping is stable enough for us, and its warning on every command would only confuse administrators.
   const child = spawn(join(packagePrograms, "node"), ["--disable-warning=ExperimentalWarning", script, ...args], {
     stdio: "inherit",
     env: { ...process.env, PATH: packagePrograms + delimiter + (process.env.PATH ?? "") },
   });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"])
     process.on(signal, () => {
-      // Ctrl-C reaches every process of the terminal: passed on as well it would be a second one, which tells pulumi
-      // to stop at once instead of after the step it is in
+      // The terminal sends Ctrl-C to the child too. If we also forwarded it, pulumi would see a second Ctrl-C and stop
+      // immediately, instead of after the current step.
       const fromTerminal = signal !== "SIGTERM" && (process.stdin.isTTY || process.stderr.isTTY);
       if (!fromTerminal) child.kill(signal);
     });

@@ -1,4 +1,4 @@
-/** Where progress is told: stderr, or what a test has in its place. */
+/** The stream that shows progress: stderr, or a fake in tests. */
 import { formatDuration } from "../providers/formats/text/duration.ts";
 
 export interface Screen {
@@ -14,8 +14,8 @@ interface RunningStep {
 }
 
 /**
- * Progress on a screen: lines that stay, and on a terminal one at the bottom that is rewritten every second while steps
- * run: what, for how long, and what comes next. Elsewhere the same line is written anew after `every` seconds.
+ * Creates a progress reporter. On a terminal, a status line at the bottom shows the running steps, their duration and
+ * the next step, and is redrawn every second. On other streams, that line is printed again every `every` seconds.
  */
 export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
   const running = new Set<RunningStep>();
@@ -27,7 +27,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
     const all = [...running];
     const line = (steps: readonly RunningStep[]) => `${sinceStart()} ${runningStepsInWords(steps, Date.now())}`;
     if (!screen.isTTY) return screen.write(`${line(all)}\n`);
-    // a line that wraps cannot be rewritten: where there is no room for all, they take turns
+    // A line that wraps cannot be redrawn. If the steps do not fit on one line, they are shown in rotation.
     const room = (screen.columns ?? 80) - 1;
     const turn = Math.floor(process.uptime() / 3) % all.length;
     const shown = line(all).length > room ? line(all.slice(turn, turn + 1)) : line(all);
@@ -70,7 +70,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
 
 const isStopped = (error: unknown): boolean => error instanceof Error && ["Stopped", "AbortError"].includes(error.name);
 
-/** `building a (12 s), installing b (3.0 s); next: c`. */
+/** Formats the status line: `building a (12 s), installing b (3.0 s); next: c`. */
 function runningStepsInWords(running: readonly RunningStep[], now: number): string {
   const next = new Set(running.map((step) => step.next?.()).filter((text) => text !== undefined));
   const under = running.map(({ text, since }) => `${text} (${formatDuration((now - since) / 1000)})`).join(", ");
@@ -81,10 +81,10 @@ const sinceStart = (): string => `[${Math.round(process.uptime()).toString().pad
 
 const progressOnStderr = progressOn(process.stderr);
 
-/** One line of progress on stderr, with the time since this process started: `[ 12 s] building pulumi`. */
+/** Prints a progress line on stderr, with the time since this process started: `[ 12 s] building pulumi`. */
 export const showProgress: (text: string) => void = progressOnStderr.say;
 
-/** Runs `work`, shows it and what comes next meanwhile, and reports how long it took, even if it failed. */
+/** Runs `work` and shows it in the status line. Afterwards, reports how long it took, even if it failed. */
 export const withProgress: <T>(
   text: string,
   work: () => Promise<T> | T,
@@ -92,13 +92,13 @@ export const withProgress: <T>(
 ) => Promise<T> = progressOnStderr.step;
 
 /**
- * The last thing a script does: runs `work` and turns what it throws into an exit code. An error meant for people
- * (`MissingRequirement`, `Failed`, a refusal) or a failed system call is one sentence; any other error is a defect of
- * ours and keeps its stack trace.
+ * The entry point of a script: runs `work` and converts its errors to an exit code. For an expected error
+ * (`MissingRequirement`, `Failed`, a refusal or a failed system call), only the message is printed. Any other error is
+ * a bug, and is printed with its stack trace.
  */
 export async function main(work: () => Promise<number | undefined>): Promise<void> {
   process.stdout.on("error", outputFailed);
-  // A run must not stop half-way because nobody reads its progress.
+  // A run must not stop halfway because its progress output was closed.
   process.stderr.on("error", () => undefined);
   try {
     const code = (await work()) ?? 0;
@@ -109,7 +109,7 @@ export async function main(work: () => Promise<number | undefined>): Promise<voi
   }
 }
 
-/** A closed pipe is not an error: `head` has read enough. */
+/** A closed pipe is not an error. It only means that a reader such as `head` has read enough. */
 function outputFailed(error: NodeJS.ErrnoException): void {
   if (error.code === "EPIPE") return;
   process.stderr.write(`cannot write the output (${error.message})\n`);

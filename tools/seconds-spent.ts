@@ -1,20 +1,20 @@
-/** Where the seconds of one run of pulumi went. */
+/** Breaks down the duration of one pulumi run. */
 import { readFileSync } from "node:fs";
 import { groupBy } from "../providers/formats/collections.ts";
 import type { Timing } from "../providers/remote/machine/timings.ts";
 
 export interface SecondsSpent {
-  /** While a step was under way. */
+  /** Seconds in which a step was running. */
   readonly steps: number;
-  /** While the hosts were looked at, and no step was under way. */
+  /** Seconds spent collecting facts from the hosts while no step was running. */
   readonly looks: number;
-  /** All else: pulumi, its start and its state, the program, and the plans. */
+  /** All remaining seconds: pulumi's startup and state handling, the program, and planning. */
   readonly engine: number;
-  /** Kind of step → the seconds in which one was under way. */
+  /** For each kind of step, the seconds in which at least one such step was running. */
   readonly byStep: ReadonlyMap<string, number>;
 }
 
-/** Seconds in which at least one of them was under way. */
+/** Returns the seconds covered by at least one of the intervals. */
 function secondsCovered(timings: readonly Timing[]): number {
   let [covered, reached] = [0, 0];
   for (const { from, until } of timings.toSorted((a, b) => a.from - b.from)) {
@@ -24,7 +24,7 @@ function secondsCovered(timings: readonly Timing[]): number {
   return covered / 1000;
 }
 
-/** @param path what the run wrote for `timingsVariable` */
+/** @param path the file that the run wrote its timings to (see `timingsVariable`) */
 export function secondsSpentIn(path: string, total: number): SecondsSpent {
   const lines = readFileSync(path, "utf8").trim().split("\n");
   const timings = lines.map((line) => JSON.parse(line) as Timing);

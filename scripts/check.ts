@@ -1,4 +1,4 @@
-// `npm run check`: types, lint, format, and the scripts for hosts. `npm run check -- --fix` mends what can be mended.
+// `npm run check` checks types, lint, formatting and the host scripts. With `-- --fix`, it also fixes what it can.
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { MissingRequirement } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { hostScripts } from "./host-scripts.ts";
 
-/** Warnings of shellcheck that do not apply to composed scripts. */
+/** The shellcheck warnings that do not apply to generated scripts, each with the reason. */
 const acceptedWarnings = {
   SC1007: "`a= b=` empties variables in one line",
   SC2034: "a variable is for a part of the script that another case has",
@@ -21,7 +21,7 @@ const acceptedWarnings = {
   SC3045: "`ulimit -c` and `-d`: bash and dash have them",
 };
 
-/** @throws Failed with what is wrong, as `function:line:column: message`; MissingRequirement without shellcheck */
+/** @throws Failed with lines of `function:line:column: message`, or MissingRequirement if shellcheck is missing */
 async function checkScripts(): Promise<void> {
   if (!existsSync("/usr/bin/shellcheck"))
     throw new MissingRequirement("shellcheck is not installed: run `apt-get install shellcheck`, then this again.");
@@ -51,9 +51,9 @@ async function checkScripts(): Promise<void> {
 
 const checkedFolder = fileURLToPath(new URL("..", import.meta.url));
 
-/** Runs them side by side and tells the time of each; false when one has something to say, which is printed. */
+/** Runs all checks in parallel, and prints the duration and findings of each. Returns false if any check fails. */
 export async function runChecks(fix = false): Promise<boolean> {
-  /** @param script under node_modules */
+  /** @param script a path inside node_modules */
   const tool = (script: string, ...args: string[]) =>
     runCommand("nice", [process.execPath, join(checkedFolder, "node_modules", script), ...args], {
       cwd: checkedFolder,

@@ -1,4 +1,4 @@
-/** `npm run demo`: on the lab where that can run, and otherwise, or with `--simulate`, on a simulated cluster. */
+/** `npm run demo` uses the lab if this machine can run it. Otherwise, or with `--simulate`, it simulates the cluster. */
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { whyLabCannotRun } from "./demo/lab-support.ts";

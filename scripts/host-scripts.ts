@@ -1,4 +1,4 @@
-/** Every script that the program composes for hosts, with sample values, for shellcheck, dash and bash. */
+/** Every script that the program generates for hosts, with sample values, to be checked by shellcheck, dash and bash. */
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
 import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
@@ -114,7 +114,7 @@ const bootedMaster = {
   admin: { authority: "", certificate: "" },
 };
 
-/** By the names of the functions that compose them. */
+/** Each key is the name of the function that generates the script. */
 export const hostScripts = (): Record<string, string> => ({
   ansibleCheckScript: ansibleCheckScript([{ path: file.path, before: Buffer.from("a"), after: Buffer.from("b") }]),
   balancerProbe: balancerProbe({

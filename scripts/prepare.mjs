@@ -1,4 +1,5 @@
-// Compiles the package into dist/: npm runs this for `npm pack`, and where it is installed from git. The checkout runs its sources, and needs none of it.
+// Compiles the package into dist/. npm runs this for `npm pack`, and for an install from a git URL. A checkout runs
+// the TypeScript sources directly, so it does not need dist/.
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -8,7 +9,7 @@ import { Missing, installDevTools, installPackages, packageRoot } from "../tools
 
 const root = new URL("../", import.meta.url);
 
-/** The compiler; `npm pack` installs nothing by itself, so that a fresh clone has none. */
+/** Returns the path of tsc. Installs the packages first in a fresh clone, because `npm pack` does not. */
 async function compiler() {
   const { resolve } = createRequire(import.meta.url);
   try {
@@ -19,7 +20,7 @@ async function compiler() {
   }
 }
 
-/** Of everything that is installed with the package, as package-lock.json has it. */
+/** Returns a Markdown table with the licence of each runtime dependency in package-lock.json. */
 function licences() {
   const { packages } = JSON.parse(readFileSync(new URL("package-lock.json", root), "utf8"));
   const rows = Object.entries(packages)

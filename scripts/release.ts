@@ -1,4 +1,4 @@
-/** `npm run release`: installs the package as a user does, retires a master of the lab with it, and tags the commit. */
+/** `npm run release` installs the package as a user would, retires a lab master with it, and tags the commit. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildLab } from "../lab/build.ts";

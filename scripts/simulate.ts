@@ -1,6 +1,6 @@
 /**
- * `npm run simulate -- [--from SEED] [--seconds N]` searches for stories that break an invariant, and prints the
- * shortest one of each class. `--seed SEED` prints one story.
+ * `npm run simulate -- [--from SEED] [--seconds N]` searches for random scenarios (stories) that violate an invariant,
+ * and prints the shortest one for each kind of violation. `--seed SEED` prints a single scenario.
  */
 import { parseArgs } from "node:util";
 import { describeFinding, searchStories, storyOfSeed } from "../simulator/search/search.ts";
@@ -18,7 +18,7 @@ function parseOptions(): { from: number; seconds: number; seed: number | undefin
     if ([from, seconds, seed ?? "0"].every((value) => /^\d{1,9}$/.test(value)))
       return { from: Number(from), seconds: Number(seconds), seed: seed === undefined ? undefined : Number(seed) };
   } catch {
-    // an unknown option gets the same message as a wrong number
+    // An unknown option gets the same usage message as an invalid number.
   }
   throw new Failed(usage);
 }

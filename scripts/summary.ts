@@ -1,4 +1,4 @@
-/** What the file of `npm run demo` ends with: the cluster before and after in full, and what the run left behind. */
+/** The last section of the demo's log: the cluster before and after the retirement, and the files that the run created. */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createTwoFilesPatch } from "diff";
@@ -8,15 +8,14 @@ import type { MasterMentions } from "./demo/comparison.ts";
 export interface DemoResult {
   before: MasterMentions;
   after: MasterMentions;
-  /** The folder of the backups off the hosts: a folder per host, and files that belong to none. */
+  /** The local backup folder. It has one folder for each host, and some files that belong to no host. */
   archive: string;
   /** The stack's state file. */
   state: string;
-  /** What was done → how long it took. */
+  /** The duration of each command. */
   took: Readonly<Record<string, string>>;
 }
 
-/** The summary, ready to be written. */
 export function demoSummary({ before, after, archive, state, took }: DemoResult): string {
   const later = mentionTexts(after);
   const parts: [string, readonly string[]][] = [
@@ -41,7 +40,7 @@ const printableLines = (text: string): string[] =>
     .split("\n")
     .filter((line) => line !== "");
 
-/** A patch with one line of context. */
+/** Returns a unified diff with one line of context. */
 export const patchBetween = (name: string, before: string, after: string): string =>
   createTwoFilesPatch(name, name, before, after, "before", "after", { context: 1 });
 

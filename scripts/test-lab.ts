@@ -1,7 +1,7 @@
 /**
- * `npm run test:lab`: sets up what the tests need, then runs the local tests and the main stories, or those named.
- * `--check` adds `npm run check`, after shellcheck is installed.
- * `npm run test:all` passes `--all`, which adds `npm test`, the checks, every story and the grid of faults.
+ * `npm run test:lab` installs what the tests need, and then runs the local tests and the main lab scenarios (stories),
+ * or only those given as arguments. `--check` also runs `npm run check`, after shellcheck is installed.
+ * `npm run test:all` passes `--all`, which adds `npm test`, the checks, every story and the fault injection grid.
  */
 import { availableParallelism } from "node:os";
 import { relative, resolve } from "node:path";
@@ -23,8 +23,8 @@ import { mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tie
 import { watchVerdict } from "./testing/verdict.ts";
 
 /**
- * A file is taken to hang after `minutes`, twice what it needs on a busy machine. Some local tests wait for deadlines,
- * so there is one more of them than there are processors. Files that share the lab run one at a time.
+ * `minutes` is the timeout for one file, which is twice what it needs on a busy machine. Some local tests only wait for
+ * timeouts, so their concurrency is the number of processors plus one. Files that share the lab run one at a time.
  */
 const stages = [
   { tier: "local", label: "local tests", concurrency: availableParallelism() + 1, minutes: 25 },
@@ -32,7 +32,7 @@ const stages = [
   { tier: "grid", label: "the grid of faults", concurrency: 1, minutes: 180 },
 ] as const;
 
-/** Runs those of the files that belong to the stage. */
+/** Runs the selected files that belong to this stage. */
 async function runStage(stage: (typeof stages)[number], selected: readonly string[]): Promise<boolean> {
   const { tier, label, concurrency, minutes } = stage;
   const files = selected.filter((path) => tierPatterns[tier].test(path));
@@ -77,7 +77,7 @@ await main(async () => {
   const isAll = values.all === true;
   const byDefault = isAll ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
   const files = isNamed ? selectLabTests(positionals) : byDefault;
-  // A story that is named runs whole.
+  // A story that is given as an argument runs in full, including its optional parts.
   if (isAll || isNamed) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
   if (values.programs !== undefined) {
     const folder = resolve(process.env["INIT_CWD"] ?? ".", values.programs);
@@ -85,13 +85,13 @@ await main(async () => {
     process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"] = folder;
   }
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
-  // The first main story's lab is prepared while the Pulumi CLI may still be compiling.
+  // The lab for the first story is prepared now, while the Pulumi CLI may still be compiling.
   await buildLab("3.2.32", async (etcd) => (isNamed ? undefined : prepareLab({ masters: 5, etcd })));
   const isWhole = isAll && !isNamed;
   const passed = [!isWhole || (await runQuickTests({ files: testFilesOf("quick") }))];
   try {
-    // The checks give way to the local tests by `nice`. They would not give way to the lab's hosts, which are in other
-    // control groups.
+    // The checks run together with the local tests, at a lower priority (`nice`). They do not run with the lab tests,
+    // because `nice` has no effect against the lab's hosts, which are in other control groups.
     const [local, ...onLab] = stages;
     const checks = isWhole || values.check === true ? [runChecks()] : [];
     passed.push(...(await Promise.all([...checks, runStage(local, files)])));

@@ -1,4 +1,4 @@
-/** `npm test [-- PATH… | TITLE] [--watch]`: the tests that need only Node and a shell. */
+/** `npm test [-- PATH… | TITLE] [--watch]` runs the tests that need only Node and a shell. */
 import { parseArgs } from "node:util";
 import { Failed } from "../tools/command.ts";
 import { compiledModules } from "../tools/needs.ts";

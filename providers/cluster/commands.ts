@@ -1,4 +1,4 @@
-/** Single commands of OpenShift, etcd and systemd. The same text is run, shown in a plan, or suggested in a message. */
+/** Single OpenShift, etcd and systemd commands. The same text is run, shown in a plan, or suggested in a message. */
 import { quote, sh } from "../formats/text/quote.ts";
 import { ocEnvironment } from "./api/oc-environment.ts";
 import { masterPaths } from "./paths.ts";
@@ -16,7 +16,7 @@ export const kubeletQueryCommand = `${ocEnvironment} oc --config=${masterPaths.n
 
 export const removeMemberCommand = (id: string): string => sh`etcdctl member remove ${id}`;
 
-/** @param verb may include options */
+/** @param verb the systemctl subcommand, which may include options */
 export const unitCommand = (verb: string, unit: string): string => `systemctl ${verb} ${quote(`${unit}.service`)}`;
 
 export const restartApiCommand = "/usr/local/bin/master-restart api";

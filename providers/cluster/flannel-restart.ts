@@ -1,20 +1,19 @@
 /**
- * Restarts flanneld alone. Its unit is `RequiredBy=docker.service`, so a plain restart takes docker and every container
- * along; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
- * Restart=on-failure would (service_enter_restart), so retries are off meanwhile.
+ * Restarts only flanneld. Its unit is `RequiredBy=docker.service`, so a plain restart also restarts docker and every
+ * container; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
+ * Restart=on-failure would also restart docker (service_enter_restart), so retries are temporarily disabled.
  */
 import { escapeControls, lastLines, quote } from "../formats/text/quote.ts";
 import { cleanupOnExit } from "../formats/text/shell-cleanup.ts";
 import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "./host/framed-output.ts";
 
-/** What is run, for people too. */
 export const restartAloneCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
 
-/** Seconds: 30 to stop, 60 to start, 30 to stop a start that hangs, and systemd's own time. */
+/** Allows 30 seconds to stop, 60 to start, 30 to abort a hanging start, and some time for systemd itself. */
 export const restartAloneSeconds = 150;
 
-/** Restarts flanneld, and says what it and the units that require it were before and after. */
+/** Restarts flanneld, and prints the state of flanneld and its dependent units before and after the restart. */
 export const restartAloneScript = (units: readonly string[]): string =>
   withFramedOutput(`drop=/run/systemd/system/flanneld.service.d
 once() { mkdir -p $drop && printf '[Service]\\nRestart=no\\nTimeoutStartSec=60\\nTimeoutStopSec=15\\n' >$drop/zz-once.conf && systemctl daemon-reload; }
@@ -31,15 +30,15 @@ esac
 part after units
 part subnet:after subnet`);
 
-/** The result of a restart. Both fields undefined: flanneld was restarted, and nothing else. */
+/** If both fields are undefined, flanneld was restarted and nothing else was affected. */
 export interface RestartVerdict {
-  /** flanneld does not run, or was not restarted; everything else runs on. */
+  /** Set if flanneld is not running or was not restarted, but all other units kept running. */
   readonly failed?: string;
-  /** The containers of the host were hit: the next host must not be. */
+  /** Set if the host's containers may have been disrupted. The run must then stop before the next host. */
   readonly harm?: string;
 }
 
-/** Judges the answer of `restartAloneScript`. */
+/** Evaluates the output of `restartAloneScript`. */
 export function judgeRestart(stdout: string, units: readonly string[]): RestartVerdict {
   const parts = parseFramedOutput(stdout);
   const text = (name: string) => partUtf8(parts.get(name));
@@ -71,7 +70,7 @@ export function judgeRestart(stdout: string, units: readonly string[]): RestartV
   };
 }
 
-/** Unit → its properties. An empty line separates the units. */
+/** Parses the output of `systemctl show` for several units, which are separated by empty lines. */
 const unitStates = (shown: string): ReadonlyMap<string, UnitProperties> =>
   new Map(
     shown.split(/\n{2,}/).flatMap((block) => {

@@ -1,4 +1,4 @@
-/** The paths, manifests, units and ports of OpenShift 3.11. */
+/** The paths, static pod manifests, systemd units and ports of OpenShift 3.11. */
 
 const [masterFolder, nodeFolder, etcdFolder] = ["/etc/origin/master", "/etc/origin/node", "/etc/etcd"] as const;
 
@@ -24,7 +24,7 @@ export const masterPaths = {
   finished: "/var/lib/openshift-masters/finished",
 } as const;
 
-/** The static pods of a master. The API's port is configurable, so it is among the host's facts. */
+/** The static pods of a master. The API's port is configurable, so it is read from the host instead. */
 export const apiPod = { manifest: "apiserver.yaml" } as const;
 export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
 export const etcdPod = { manifest: "etcd.yaml", port: 2379, peerPort: 2380 } as const;
@@ -35,15 +35,15 @@ export const staticPodManifests = [apiPod, controllersPod, etcdPod].flatMap(({ m
   `disabled/${manifest}`,
 ]);
 
-/** Signers that openshift-ansible makes on the first master alone. */
+/** The folders of the CAs that openshift-ansible creates only on the first master. */
 export const signerFolders = ["/etc/origin/logging", "/etc/origin/service-catalog"] as const;
 
 export const nodeServiceUnits = ["origin-node", "atomic-openshift-node"] as const;
 
-/** The service of etcd, on a host where it is no static pod. */
+/** The systemd unit of etcd, on hosts where etcd is not a static pod. */
 export const etcdUnit = "etcd";
 
-/** The kubelet's folder, below which it mounts the volumes of pods. openshift-ansible can move it, but never renames it. */
+/** The folder under which the kubelet mounts pod volumes. openshift-ansible can move it, but never renames it. */
 export const volumeFolderName = "openshift.local.volumes";
 
 export const isInVolumeFolder = (path: string): boolean => path.split("/").includes(volumeFolderName);

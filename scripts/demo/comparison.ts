@@ -1,23 +1,22 @@
-/** One table of where each master is named, before and after. */
+/** Builds a table that shows where each master is listed before and after the retirement. */
 import { type LabHosts, isMasterName, qualifiedName } from "../../lab/cluster.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { alignedColumns } from "../../providers/remote/record/show.ts";
 
 export interface MasterMentions {
-  /** `etcdctl member list` */
+  /** The output of `etcdctl member list`. */
   readonly members: string;
-  /** Load balancer → the server lines of its configuration. */
+  /** The server lines of each load balancer's configuration. */
   readonly servers: Readonly<Record<string, string>>;
-  /** Addresses of the kubernetes service. */
+  /** The endpoint addresses of the kubernetes service. */
   readonly endpoints: string;
   /** The text of the Ansible inventory. */
   readonly inventory: string;
 }
 
-/** A place → the hosts that it names. */
+/** Maps each place, such as etcd or the inventory, to the masters that it lists. */
 export type MastersByPlace = Readonly<Record<string, readonly string[]>>;
 
-/** Which masters are named where. */
 export function mastersByPlace(
   { members, servers, endpoints, inventory }: MasterMentions,
   hosts: LabHosts,

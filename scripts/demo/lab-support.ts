@@ -1,4 +1,4 @@
-/** Whether this machine can run the lab. */
+/** Checks whether this machine can run the lab. */
 import { existsSync, readFileSync } from "node:fs";
 
 export interface LabMachine {
@@ -23,7 +23,7 @@ function describeThisMachine(): LabMachine {
   };
 }
 
-/** Undefined if it can. */
+/** Returns undefined if the lab can run. */
 export function whyLabCannotRun({ platform, uid, hasApt, canMount } = describeThisMachine()): string | undefined {
   if (platform !== "linux") return "it needs Linux";
   if (!hasApt) return "it needs Debian's packages";

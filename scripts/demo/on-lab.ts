@@ -1,4 +1,4 @@
-/** The demo on the lab: adopts its four masters and retires one, on a screen or two; the details go into a file. */
+/** The demo on the lab: it adopts four masters and retires one. It prints a short summary, and logs the details. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { type LabHosts, qualifiedName, workFolder } from "../../lab/cluster.ts";
@@ -18,7 +18,7 @@ import { type ProgramRun, runProgram, typedCommand } from "./program.ts";
 import { diagnosticsIn, interruptionIn, planPageIn, resourceRowIn, resourcesDueIn } from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 
-/** @param through a master that stays */
+/** @param through a remaining master, on which etcdctl is run */
 async function lookAtMentions(hosts: LabHosts, through: string): Promise<MasterMentions> {
   const on = (host: string, script: string) => podman("exec", containerName(host), "sh", "-c", script);
   const balancers = Object.keys(hosts).filter((host) => host.startsWith("lb-"));
@@ -45,7 +45,7 @@ const labSettings = 'eval "$(npm run -s lab -- env)"';
 
 const appendToLog = (text: string): void => appendFileSync(log, text);
 
-/** @throws Failed with the program's own words */
+/** @throws Failed with the program's error output */
 function requireSuccess(ran: ProgramRun): ProgramRun {
   if (ran.code === 0) return ran;
   throw new Failed(`
@@ -61,7 +61,7 @@ ${typedCommand(["up"])}
 npm run demo`);
 }
 
-/** Deletes the line of a master, as an administrator does. @returns the lines around it */
+/** Deletes a master's line from the stack configuration, as an administrator would. @returns the diff */
 function deleteLine(master: string): string {
   const config = readFileSync(stackFiles.config, "utf8");
   const line = new RegExp(`^ *${qualifiedName(master).replaceAll(".", "\\.")}: .*\\n`, "m");

@@ -1,13 +1,13 @@
-/** Prints each line of the plan when it is done, with the time that it took instead of the estimate. */
+/** Prints each line of the plan as it completes, with its actual duration instead of the estimate. */
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 
-/** `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s` */
+/** Matches a plan line such as `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s`. */
 const estimated = /^( +\d+ .*?)( +\d+ (?:s|min))$/;
 
 interface PlanPart {
   readonly text: string;
-  /** How many resources have yet to do it. */
+  /** The number of resources that have not finished this part yet. */
   left: number;
   seconds: number;
 }
@@ -16,14 +16,14 @@ export class PlanProgress {
   readonly #parts: ReadonlyMap<string, PlanPart>;
   readonly #width: number;
   readonly #write: (text: string) => unknown;
-  /** Parts that have begun and whose lines are not ended for good, in that order. */
+  /** The parts that have started and whose lines are not complete yet, in the order in which they started. */
   readonly #begun = new Set<PlanPart>();
-  /** Its line has no end yet. */
+  /** The part whose line is printed but still lacks its duration. */
   #now: PlanPart | undefined;
 
   /**
-   * @param page of the plan
-   * @param due the resources behind its numbered lines: type → how many
+   * @param page the text of the plan
+   * @param due the number of resources of each type, in the order of the plan's numbered lines
    */
   constructor(page: string, due: ReadonlyMap<string, number>, write: (text: string) => unknown) {
     const lines = page.split("\n");
@@ -38,7 +38,7 @@ export class PlanProgress {
     this.#write = write;
   }
 
-  /** A line is written as its part begins, and ended with its last resource; one that runs beside it comes after it. */
+  /** Starts a part's line with its first resource, and completes it with its last. Parallel parts are printed later. */
   take({ type, isDone, seconds }: ResourceRow): void {
     const part = this.#parts.get(type);
     if (part === undefined || part.left === 0) return;
@@ -50,18 +50,18 @@ export class PlanProgress {
     this.#tell();
   }
 
-  /** Something else is written in between: the line of the part that is under way comes again when it goes on. */
+  /** Prints an unrelated message. The line of the running part is printed again when that part continues. */
   say(text: string): void {
     if (this.#now !== undefined) this.#end("…");
     this.#write(`    ${text}\n`);
   }
 
-  /** Nothing more comes: a part that is under way has not ended well. */
+  /** Call this after the run has finished. A part that is still running is marked as not done. */
   stop(): void {
     if (this.#now !== undefined) this.#tell("not done");
   }
 
-  /** @param instead ends the line of a part that is under way; without it, that line stays open */
+  /** @param fallback the text that completes the line of a running part; if undefined, that line stays open */
   #tell(instead?: string): void {
     for (const part of this.#begun) {
       if (part !== this.#now) this.#write(part.text);

@@ -1,4 +1,4 @@
-/** The program's own commands on the lab's stack, as a person gives them. All that they say is kept in a file. */
+/** Runs the program's commands on the lab's stack as a user would, and appends all their output to a log file. */
 import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { ownCommand } from "../../providers/formats/text/own-command.ts";
 
 export interface ProgramRun {
-  /** As it is typed. */
+  /** The command as a user would type it. */
   readonly command: string;
   readonly code: number;
   readonly output: string;
@@ -18,7 +18,7 @@ const root = join(import.meta.dirname, "../..");
 
 export const typedCommand = (words: readonly string[]): string => ownCommand("pulumi", ...words);
 
-/** @param heard is told every line as it comes */
+/** @param heard called with each line of output as it arrives */
 export async function runProgram(
   words: readonly string[],
   {
@@ -36,7 +36,7 @@ export async function runProgram(
     env: { ...process.env, ...env, PULUMI_STACK: "lab" },
     stdio: ["ignore", "pipe", "pipe"],
   });
-  // pulumi ends the step in hand first; of Ctrl-C the terminal tells it
+  // Signals are forwarded so that pulumi can finish its current step. A terminal already sends Ctrl-C to the child.
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   const passOn = (signal: NodeJS.Signals): void => {
     if (signal !== "SIGINT" || !process.stdin.isTTY) child.kill(signal);

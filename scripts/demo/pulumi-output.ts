@@ -1,16 +1,16 @@
-/** Reads pulumi's non-interactive output: a line for each change of a row, then the program's own pages. */
+/** Parses pulumi's non-interactive output: one line for each status change of a resource, then the program's messages. */
 
-/** A resource at work. */
+/** The status of a resource during an update. */
 export interface ResourceRow {
-  /** `EtcdMembership` */
+  /** The resource type, such as `EtcdMembership`. */
   readonly type: string;
   readonly name: string;
   readonly isDone: boolean;
-  /** Since it began. */
+  /** The time since the resource's update started. */
   readonly seconds: number;
 }
 
-/** Undefined for every line that is none of a resource that an update works on. */
+/** Returns undefined unless the line reports that a resource is being created or updated, or has been. */
 export function resourceRowIn(line: string): ResourceRow | undefined {
   const found = /^ \S+ +\S+\/openshift:(\w+) (\S+) (?:creat|updat)(ing|ed) \(([\d.]+)s\)/.exec(line);
   if (found === null) return undefined;
@@ -18,11 +18,11 @@ export function resourceRowIn(line: string): ResourceRow | undefined {
   return { type, name, isDone: ending === "ed", seconds: Number(seconds) };
 }
 
-/** What the program says at once when it is interrupted; else it comes at the end. */
+/** Extracts the message that the program prints as soon as it is interrupted. Other messages come at the end. */
 export const interruptionIn = (line: string): string | undefined =>
   /^ +pulumi:pulumi:Stack \S+ +(?:running )?(interrupted\. .*)$/.exec(line)?.[1];
 
-/** How many resources of a type have something to do, as `preview --diff` lists them; in their order. */
+/** Counts the resources of each type that have work to do, in the order in which `preview --diff` lists them. */
 export function resourcesDueIn(preview: string): Map<string, number> {
   const due = new Map<string, number>();
   for (const [, type = ""] of preview.matchAll(/^ *\[(\w+)(?: [^\]]+)?\] to do, in this order:/gm))
@@ -30,7 +30,7 @@ export function resourcesDueIn(preview: string): Map<string, number> {
   return due;
 }
 
-/** The page with which `preview --diff` ends, below every file and command of the plan. */
+/** Extracts the plan summary that `preview --diff` prints last, after all files and commands. */
 export function planPageIn(preview: string): string {
   const lines = preview.split("\n");
   const end = lines.findIndex((line) => /^ {4}plan [\da-f-]+$/.test(line));
@@ -41,7 +41,7 @@ export function planPageIn(preview: string): string {
     .join("\n");
 }
 
-/** The program's own messages below `Diagnostics:`, without the names of their resources. */
+/** Extracts the program's messages below `Diagnostics:`, without the resource names. */
 export function diagnosticsIn(output: string): string {
   const [, printed = ""] = /^Diagnostics:\n([^]*?)(?:\n(?:Outputs|Resources|Duration):|$(?![^]))/m.exec(output) ?? [];
   return printed

@@ -1,4 +1,4 @@
-/** What both demos print. */
+/** Output functions that both demos use. */
 
 export const print = (text: string): boolean => process.stdout.write(text);
 

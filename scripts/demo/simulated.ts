@@ -21,11 +21,11 @@ const passphrase = "demo";
 const up = ["up", "--yes", "--skip-preview"];
 
 interface Expectation {
-  /** Default: `succeeds`. */
+  /** The default is `succeeds`. */
   readonly outcome?: "succeeds" | "fails" | "is killed";
-  /** With `is killed`: after which step. */
+  /** The step after which pulumi is killed. Used only with `is killed`. */
   readonly after?: Step["do"];
-  /** For the stack's history. */
+  /** The message for the stack's history. */
   readonly message?: string;
 }
 
@@ -55,7 +55,7 @@ class SimulatedDemo {
     });
   }
 
-  /** @returns what the program printed @throws Failed if pulumi does not end as expected */
+  /** @returns the program's messages @throws Failed if the outcome is not the expected one */
   async pulumi(words: readonly string[], { outcome = "succeeds", after, message }: Expectation = {}): Promise<string> {
     const { program, env } = await pulumiProgram();
     const own = {
@@ -87,7 +87,7 @@ class SimulatedDemo {
     if (page !== "") print(`${page}\n`);
   }
 
-  /** Where the model itself has each master now. */
+  /** Prints where the simulated cluster currently lists each master. */
   showCluster(): void {
     const cluster = this.project.loadCluster();
     const servers = parseServers(cluster.balancers[0]?.haproxy?.loaded ?? "");
@@ -102,7 +102,7 @@ class SimulatedDemo {
   }
 }
 
-/** @param folder for the project, its state and the log; it is emptied first */
+/** @param folder the folder for the project, its state and the log; it is emptied first */
 export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Promise<number> {
   await pulumiProgram();
   const demo = new SimulatedDemo(folder);

@@ -1,4 +1,4 @@
-/** How long tests took the last time on this machine. Starting the longest first keeps all processors busy. */
+/** Stores how long each test file took on this machine. Starting the longest first keeps all processors busy. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
@@ -6,7 +6,7 @@ import { cacheFolder } from "../../tools/needs.ts";
 
 const durationsFile = join(cacheFolder(), "test-times.json");
 
-/** Milliseconds, by path. */
+/** Returns the durations in milliseconds, keyed by path. */
 function readDurations(): Record<string, number> {
   try {
     return JSON.parse(readFileSync(durationsFile, "utf8")) as Record<string, number>;

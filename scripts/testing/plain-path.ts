@@ -1,4 +1,4 @@
-/** The PATH of `npm test`. It has only basic utilities, so a test that needs more fails on every machine alike. */
+/** The PATH for `npm test`. It has only basic utilities, so a test that needs more fails on every machine. */
 import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";

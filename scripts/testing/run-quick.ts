@@ -15,7 +15,7 @@ import { watchVerdict } from "./verdict.ts";
 
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
 const execArgv = ["--max-semi-space-size=64"];
-/** After this time, the tests of a process are taken to hang. */
+/** The timeout for all the tests in one process. */
 const timeout = 30 * 60_000;
 
 interface GroupResult {
@@ -27,7 +27,7 @@ interface GroupResult {
 const titleFilter = (title: string | undefined) =>
   title === undefined ? {} : { testNamePatterns: title.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&") };
 
-/** @param durations gets the milliseconds of each file */
+/** @param durations receives the duration of each file, in milliseconds */
 async function runGroup({ files, title }: TestSelection, durations: Map<string, number>): Promise<GroupResult> {
   const entry = join(import.meta.dirname, "shared-process.ts");
   const events = run({ files: [entry], argv: files, execArgv, timeout, ...titleFilter(title) });
@@ -44,8 +44,9 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
 }
 
 /**
- * Folders of `tests/` that share a process; all others share one more. The groups take about equally long. The last
- * group does not load `tests/support/preflight.ts`, whose stricter `Refusal.isSameAs` would fail the tests of `Refusal`.
+ * The folders of `tests/` that share a process. All other folders share one more process. The groups take about equally
+ * long. The last group does not load `tests/support/preflight.ts`, whose stricter `Refusal.isSameAs` would fail the
+ * tests of `Refusal`.
  */
 const groups = [
   ["preflight"],
@@ -55,17 +56,17 @@ const groups = [
   ["archive", "remote", "scripts", "text", "tools"],
 ];
 
-/** Names the process that runs a file. Pulumi's SDK keeps its mocks in its modules, so such a file runs alone. */
+/** Returns the name of the process for a file. A file that mocks Pulumi runs alone, because the SDK's mocks are global. */
 function processOf(file: string): string {
   if (readFileSync(file, "utf8").includes("runtime.setMocks(")) return file;
   return groups.find((folders) => folders.includes(file.split("/")[1] ?? ""))?.join(", ") ?? "other folders";
 }
 
-/** A rough measure: a file of stories on the simulated cluster takes as long as ten others. */
+/** Estimates the run time. A file of simulation tests takes about as long as ten other files. */
 const workIn = (files: readonly string[]): number =>
   sumOf(files, (file) => (file.startsWith("tests/simulation/") ? 10 : 1));
 
-/** The hosts run Linux, and their scripts use GNU options and /proc. */
+/** On other systems, skips the tests that run host scripts, because those scripts need GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {
   if (process.platform === "linux") return files;
   const runsScripts = /node:child_process|\/(?:fake-host|local-host|fake-etcd|needs|command)\.ts/;
@@ -74,7 +75,7 @@ function withoutLinuxOnly(files: readonly string[]): readonly string[] {
   return portable;
 }
 
-/** @param verbose lists every test; otherwise only the tests of a process with a failure are listed */
+/** @param verbose whether to list every test; otherwise only the tests of a process that failed are listed */
 export async function runQuickTests(selection: TestSelection, verbose = false): Promise<boolean> {
   const started = Date.now();
   const path = process.env["PATH"];
@@ -105,7 +106,7 @@ export async function runQuickTests(selection: TestSelection, verbose = false): 
   return success;
 }
 
-/** Runs each file in a process of its own, and again whenever a file that it imports changes. Ends with Ctrl-C. */
+/** Runs each file in its own process, and again whenever a file that it imports changes. Stop it with Ctrl-C. */
 export async function watchQuickTests({ files, title }: TestSelection): Promise<void> {
   process.env["PATH"] = createPlainPath();
   process.once("SIGINT", () => process.exit(130));

@@ -7,11 +7,11 @@ import { storyName, testFilesOf } from "./tiers.ts";
 
 export interface TestSelection {
   readonly files: readonly string[];
-  /** If set, only tests whose title, or whose suite's title, contains this text. */
+  /** If set, only the tests whose title or suite title contains this text are run. */
   readonly title?: string;
 }
 
-/** @param word a file or folder, relative to the folder where npm was called or to the checkout; or a part of a path */
+/** @param word a file or folder, relative to where npm was called or to the checkout; or any part of a path */
 function matchPaths(files: readonly string[], word: string): string[] {
   const path = [process.env["INIT_CWD"] ?? ".", codeFolder].map((from) => resolve(from, word)).find(existsSync);
   const inTests = path === undefined ? "" : relative(codeFolder, path);
@@ -19,7 +19,7 @@ function matchPaths(files: readonly string[], word: string): string[] {
   return files.filter((file) => file === inTests || file.startsWith(`${inTests}/`));
 }
 
-/** For `npm test`: paths, or else one text from a test's title. @throws Failed if a word matches nothing */
+/** Selects the files for `npm test`, by path or else by test title. @throws Failed if an argument matches nothing */
 export function selectQuickTests(words: readonly string[]): TestSelection {
   const all = testFilesOf("quick");
   if (words.length === 0) return { files: all };
@@ -34,7 +34,7 @@ export function selectQuickTests(words: readonly string[]): TestSelection {
   return { files, title };
 }
 
-/** For `npm run test:lab`: names of stories, or paths. @throws Failed if a word matches nothing */
+/** Selects the files for `npm run test:lab`, by story name or by path. @throws Failed if an argument matches nothing */
 export function selectLabTests(words: readonly string[]): string[] {
   const selected = words.flatMap((word) => {
     const story = testFilesOf("story").filter((path) => storyName(path) === word);

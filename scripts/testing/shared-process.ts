@@ -1,6 +1,6 @@
 /**
- * Runs the test files in its arguments one after the other, in this process. Loading the program takes longer than
- * most files' tests, so a group of files loads it once. Each file is a suite, which confines its hooks to it.
+ * Runs the test files given as arguments one after another in this process. Loading the program takes longer than most
+ * files' tests, so a group of files loads it only once. Each file is wrapped in a suite, which keeps its hooks local.
  */
 import { resolve } from "node:path";
 import { suite } from "node:test";

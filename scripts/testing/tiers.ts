@@ -1,22 +1,22 @@
-/** Which command runs a test file. The file's path decides. */
+/** Assigns each test file to a tier by its path. The tier determines which command runs the file. */
 import { globSync } from "node:fs";
 import { basename } from "node:path";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 
 export const tierPatterns = {
-  /** `npm test`: needs only Node and a shell. */
+  /** Run by `npm test`. These tests need only Node and a shell. */
   quick: /^tests\/(?!lab\/|grid\/).*(?<!\.lab)\.test\.ts$/,
-  /** `npm run test:lab`: needs root or programs that the lab installs, but no running lab. */
+  /** Run by `npm run test:lab`. These tests need root or programs that the lab installs, but no running lab. */
   local: /^tests\/(?!lab\/|grid\/).*\.lab\.test\.ts$/,
-  /** Runs on the lab's hosts. */
+  /** End-to-end scenarios that run on the lab's hosts. */
   story: /^tests\/lab\/[^/]+\.test\.ts$/,
-  /** The grid of faults, on the lab's hosts. */
+  /** Fault injection tests that run on the lab's hosts. */
   grid: /^tests\/grid\/[^/]+\.test\.ts$/,
 } as const;
 
 export type Tier = keyof typeof tierPatterns;
 
-/** Sorted paths, relative to the checkout. */
+/** Returns sorted paths, relative to the checkout. */
 export const testFilesOf = (...tiers: readonly Tier[]): string[] =>
   globSync("tests/**/*.test.ts", { cwd: codeFolder })
     .filter((path) => tiers.some((tier) => tierPatterns[tier].test(path)))

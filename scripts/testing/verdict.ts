@@ -1,7 +1,7 @@
-/** Whether a run of Node's test runner has passed. */
+/** Determines whether a run of Node's test runner has passed. */
 import type { run } from "node:test";
 
-/** Call the result after the events have ended. Node's summary counts only tests, and misses a suite that throws. */
+/** Call the returned function after the last event. Node's own summary is not enough: it misses a suite that throws. */
 export function watchVerdict(events: ReturnType<typeof run>): () => boolean {
   let [hasPassed, hasFailure] = [false, false];
   events.on("test:fail", () => (hasFailure = true));

@@ -1,7 +1,7 @@
 /**
- * flanneld restarted without docker: the script, on a host that is played. Its systemctl does what systemd 219 does: a
- * restart takes along what requires the unit, unless the job ignores dependencies; a second try after a failed start
- * always does. The lab's tests ask a real systemd.
+ * Runs the script that restarts flanneld without docker on a fake host. The fake systemctl behaves like systemd 219: a
+ * restart also restarts dependent units unless the job ignores dependencies, and a retry after a failed start always
+ * restarts them. The lab tests use a real systemd.
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
@@ -44,7 +44,7 @@ esac`,
   afterEach(() => host.remove());
 
   const restarted = async (shell?: string) => {
-    // no test writes to this machine's own /run
+    // Tests must not write to the real /run.
     const script = restartAloneScript([docker]).replaceAll("/run/", `${host.at("run")}/`);
     const { stdout } = await host.run(script, shell);
     assert.equal(host.read("run/systemd/system/flanneld.service.d/zz-once.conf"), "");
@@ -53,7 +53,7 @@ esac`,
   };
 
   for (const shell of shells)
-    it(`restarts flanneld, and docker runs on (${shell})`, async () => {
+    it(`restarts flanneld while docker keeps running (${shell})`, async () => {
       assert.deepEqual(await restarted(shell), {});
       assert.deepEqual([host.read("flanneld.service"), host.read(docker)], ["101\n", "200"]);
       assert.deepEqual(
@@ -65,7 +65,7 @@ esac`,
       );
     });
 
-  it("a flanneld that does not come back is tried once: docker runs on all the same", async () => {
+  it("does not retry if flanneld fails to start, so docker keeps running", async () => {
     host.file("breaks", "");
     const { failed, harm } = await restarted();
     assert.equal(harm, undefined);
@@ -76,43 +76,43 @@ esac`,
     assert.equal(host.read(docker), "200");
   });
 
-  it("without Restart=no it is not restarted at all", async () => {
+  it("does not restart flanneld if Restart=no cannot be set", async () => {
     host.file("deaf", "");
     assert.match((await restarted()).failed ?? "", /^flanneld was not restarted: /);
     assert.equal(host.read("flanneld.service"), "100");
   });
 
-  it("docker was restarted all the same: harm", async () => {
+  it("reports a disruption if docker was restarted anyway", async () => {
     host.file("old", "");
     assert.match((await restarted()).harm ?? "", /^docker\.service did not run on .*journalctl -u flanneld -u docker/);
   });
 
-  it("another subnet: harm, and docker's restart is left to a person", async () => {
+  it("reports a disruption if the subnet changed, and does not restart docker", async () => {
     host.file("renumbers", "");
     assert.match((await restarted()).harm ?? "", /another subnet, 10\.1\.9\.1\/24 for 10\.1\.3\.1\/24: .*left to you/);
     assert.equal(host.read(docker), "200");
   });
 });
 
-it("an answer that says nothing of docker is no proof", () => {
+it("does not report success if the output lacks docker's state", () => {
   const flanneld = (at: number) => `Id=flanneld.service\nActiveState=active\nActiveEnterTimestampMonotonic=${at}\n`;
   const silent = probed({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
   for (const answer of ["", silent])
     assert.match(judgeRestart(answer, [docker]).harm ?? "", /does not tell whether docker\.service ran on/);
 });
 
-describe("who is restarted with it", () => {
+describe("the units that restart with flanneld", () => {
   const state = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n";
   const seen = (more: string) => nodeFacts(probed({ ...nodeParts("node-0", 4), "service:flanneld": state + more }));
 
-  it("is what requires it, is bound to it, or is a part of it", () => {
+  it("are those that require it, are bound to it, or are part of it", () => {
     const all = "RequiredBy=docker.service\nBoundBy=a.service docker.service\nConsistsOf=b@x.service\n";
     assert.deepEqual(seen(all).flanneld?.requiredBy, [docker, "a.service", "b@x.service"]);
     assert.equal(seen("RequiredBy=\nBoundBy=\nConsistsOf=\n").flanneld?.requiredBy, undefined);
     assert.equal(seen("RequiredBy=-x $(y) ../z\n").flanneld?.requiredBy, undefined);
   });
 
-  it("is spared by the plan, which says so; elsewhere the restart is plain", () => {
+  it("are not restarted by the plan; hosts without such units get a plain restart", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const name = Object.keys(world.nodes)[0] ?? "";
     const tied = { ...world, nodes: { ...world.nodes, [name]: seen("RequiredBy=docker.service\n") } };

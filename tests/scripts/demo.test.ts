@@ -1,4 +1,4 @@
-/** What people see of `npm run demo`, made from what pulumi printed in real runs of the lab. */
+/** Tests the output of `npm run demo`, using pulumi output that was recorded in real lab runs. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,8 +16,8 @@ import {
 const captured = (name: string): string =>
   readFileSync(join(import.meta.dirname, "../fixtures/demo", `${name}.txt`), "utf8");
 
-suite("the program's own pages", () => {
-  test("of a preview: all of it, and nothing that pulumi says besides", () => {
+suite("extracting the program's messages", () => {
+  test("keeps the whole plan of a preview, and drops pulumi's own output", () => {
     const lines = planPageIn(captured("preview-diff")).split("\n");
     assert.equal(lines[0], "    Retire master-3.example.com (192.168.55.21)");
     assert.equal(lines[7], "      3 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s");
@@ -26,7 +26,7 @@ suite("the program's own pages", () => {
     assert.ok(lines.every((line) => line.length <= 80));
   });
 
-  test("of an adopted cluster", () => {
+  test("keeps the summary of an adopted cluster", () => {
     assert.equal(
       diagnosticsIn(captured("adopt")),
       `    4 masters adopted: 9 steps in 10 s
@@ -35,13 +35,13 @@ suite("the program's own pages", () => {
     );
   });
 
-  test("of a refusal: every reason, and the line to paste", () => {
+  test("keeps every reason of a refusal, and the line to paste", () => {
     const page = diagnosticsIn(captured("refused"));
     assert.match(page, /^ {4}error: .* refused, nothing was touched: 2 reasons, to be mended in this order\n/);
     assert.ok(page.endsWith("\n      openshift-masters:acknowledge: [below-three-masters, even-members]"));
   });
 
-  test("of a failure: which step, how the cluster stands, and the way on", () => {
+  test("keeps the failed step, the cluster's state and the next action after a failure", () => {
     assert.equal(
       diagnosticsIn(captured("up-failed")),
       `    fault: fail before StaticPods 2 (disable-manifest)
@@ -54,13 +54,13 @@ suite("the program's own pages", () => {
     );
   });
 
-  test("none where pulumi itself could not begin", () => {
+  test("returns nothing if pulumi itself could not start", () => {
     assert.equal(diagnosticsIn("error: no stack named 'lab' found\n"), "");
   });
 });
 
-suite("the parts of the plan as they pass", () => {
-  /** What stands there after each line that pulumi prints. */
+suite("the progress display", () => {
+  /** Returns the content of the screen after each write. */
   function shown(run: string): string[] {
     const after = [""];
     const write = (text: string) => after.push((after.at(-1) ?? "") + text);
@@ -79,7 +79,7 @@ suite("the parts of the plan as they pass", () => {
     return after;
   }
 
-  test("each has the number and words of the page, and the time that it took", () => {
+  test("shows each part with its number and text from the plan, and its duration", () => {
     assert.equal(
       shown("up").at(-1),
       `      1 back up       4 masters, there and in /srv/master/.lab/backups      6 s
@@ -98,19 +98,19 @@ suite("the parts of the plan as they pass", () => {
     );
   });
 
-  test("what is under way stands there already, and what stands there is never changed", () => {
+  test("shows a part as soon as it starts, and never changes what was printed", () => {
     const after = shown("up");
     assert.match(after[1] ?? "", /^ {6}1 back up {7}4 masters, there and in \S+$/);
     assert.ok(after.every((text, at) => text.startsWith(after[at - 1] ?? "")));
   });
 
-  test("the one that failed says so, and no other follows", () => {
+  test("marks the part that failed, and shows no later part", () => {
     const lines = (shown("up-failed").at(-1) ?? "").trimEnd().split("\n");
     assert.equal(lines.at(-1), "      5 switch off    master-3: controllers, then API                  not done");
     assert.equal(lines.length, 5);
   });
 
-  test("an interrupted run says at once what it still does", () => {
+  test("reports an interruption immediately", () => {
     const lines = (shown("up-interrupted").at(-1) ?? "").split("\n").slice(3);
     assert.deepEqual(lines, [
       "      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc        …",
@@ -121,7 +121,7 @@ suite("the parts of the plan as they pass", () => {
   });
 });
 
-test("one table tells which master is where, before and after, whatever the servers are called", () => {
+test("the table shows where each master is listed before and after, whatever the servers are named", () => {
   const hosts = {
     "lb-0": "192.168.55.5",
     "master-0": "192.168.55.8",

@@ -1,6 +1,4 @@
-/**
- * The grid of faults without a lab: what it asks for next, how it reads a run, what it counts, and what it writes down.
- */
+/** Tests the fault injection grid without a lab: scheduling faults, parsing runs, and counting and recording results. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { faultKinds, faultsFrom, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
@@ -9,8 +7,8 @@ import { duplicatesBetween } from "../grid/effects.ts";
 import { type FaultRecord, faultSummary, readFaultRecord, writeFaultRecord } from "../grid/fault-record.ts";
 import { type WatchedRun, metFaultsIn } from "../grid/observed.ts";
 
-describe("what comes next", () => {
-  it("every kind in every phase that it has, once at each step; those that leave the step undone come first", () => {
+describe("the fault schedule", () => {
+  it("injects every kind in each of its phases once per step, starting with faults that leave the step undone", () => {
     const wanted = faultKinds.flatMap((kind) => phasesOf(kind).map((phase) => `${phase} ${kind}`));
     assert.deepEqual(stepFaults.map(({ phase, kind }) => `${phase} ${kind}`).toSorted(), wanted.toSorted());
     const schedule = new FaultSchedule();
@@ -24,7 +22,7 @@ describe("what comes next", () => {
     assert.ok(order.indexOf("in hang") < order.indexOf("before drop-link"));
     assert.ok(order.indexOf("before drop-link") < order.indexOf("in lose-answer"));
   });
-  it("a step has met every kind before it meets one again", () => {
+  it("injects every kind at a step before it repeats any", () => {
     const schedule = new FaultSchedule();
     const met = faultKinds.map(() => {
       const [first = assert.fail()] = faultsFrom(schedule.next().join());
@@ -33,7 +31,7 @@ describe("what comes next", () => {
     });
     assert.deepEqual(met.toSorted(), [...faultKinds].toSorted());
   });
-  it("what was not met is told", () => {
+  it("reports the faults that were not injected", () => {
     const schedule = new FaultSchedule();
     for (const blow of stepFaults.slice(1)) schedule.met({ ...blow, step: "NodeDrain:drain" });
     const [first] = stepFaults;
@@ -42,7 +40,7 @@ describe("what comes next", () => {
       ["NodeDrain:drain", `${first?.phase ?? ""} ${first?.kind ?? ""}`],
     );
   });
-  it("a fault is read back as it is printed", () =>
+  it("parses a fault in the format in which it is printed", () =>
     assert.deepEqual(faultPointIn("kill-engine before EtcdMembership 1 (remove-member)"), {
       kind: "kill-engine",
       phase: "before",
@@ -50,7 +48,7 @@ describe("what comes next", () => {
     }));
 });
 
-/** As the engine prints it; a second for each line. */
+/** Builds a run as the engine prints it, with one second between lines. */
 function run(code: number, lines: readonly string[], diagnostics = ""): WatchedRun {
   const head = lines.map((line) => `    pulumi:pulumi:Stack x running ${line}\n`);
   const marks = head.map((_, n) => ({ at: n + 1, length: head.slice(0, n + 1).join("").length }));
@@ -58,8 +56,8 @@ function run(code: number, lines: readonly string[], diagnostics = ""): WatchedR
   return { code, output: head.join("") + tail, took: lines.length + 1, marks };
 }
 
-describe("what a run shows", () => {
-  it("one that got over a lost answer, and ended at a failure", () => {
+describe("parsing the faults of a run", () => {
+  it("handles a run that survived a lost response, and stopped at a failure", () => {
     const met = metFaultsIn(
       run(
         1,
@@ -95,7 +93,7 @@ describe("what a run shows", () => {
       },
     ]);
   });
-  it("one that got over a dropped link, and ended since the lock went with it: it ended at that fault", () => {
+  it("blames a dropped connection if the run survived it but then stopped because the lock was lost", () => {
     const lines = [
       "[MasterConfig] 1/2 m: t …",
       "fault: drop-link in MasterConfig 1 (edit)",
@@ -108,7 +106,7 @@ describe("what a run shows", () => {
       [["the lock on the masters was lost, nothing more is done: x", undefined]],
     );
   });
-  it("one whose pulumi was killed, one whose provider was, one that was not stopped", () => {
+  it("handles a killed pulumi, a killed provider, and a run that did not stop", () => {
     const lines = ["[NodeDrain] 1/2 m: t …", "fault: kill-engine before NodeDrain 1 (cordon)"];
     const [killed] = metFaultsIn(run(-1, lines));
     assert.deepEqual([killed?.seen, killed?.inRun], ["pulumi was killed", undefined]);
@@ -122,12 +120,12 @@ describe("what a run shows", () => {
 
 describe("duplicate effects", () => {
   const before = { ids: ["a", "b", "c"], starts: { "m api": 1, "m controllers": 2, "m etcd": 1 } };
-  it("none: one member gone, the API started once", () =>
+  it("are not reported if one member was removed and the API started once", () =>
     assert.deepEqual(
       duplicatesBetween(before, { ids: ["a", "b"], starts: { "m api": 2, "m controllers": 2, "m etcd": 1 } }, {}),
       [],
     ));
-  it("a second member gone, a second start, any start of etcd or the controllers", () =>
+  it("include a second removed member, a second API start, and any start of etcd or the controllers", () =>
     assert.deepEqual(
       duplicatesBetween(before, { ids: ["a"], starts: { "m api": 4, "m controllers": 3, "m etcd": 2 } }, {}),
       [
@@ -138,7 +136,7 @@ describe("duplicate effects", () => {
         "m etcd was started once more than needed",
       ],
     ));
-  it("what the kubelet starts after a lost lease is none, on that host, of the controllers alone", () => {
+  it("exclude controller restarts after a lost lease, but only on that host", () => {
     const now = { ids: ["a", "b"], starts: { "m api": 3, "m controllers": 4, "m etcd": 1 } };
     assert.deepEqual(duplicatesBetween(before, now, { m: 1, n: 7 }), [
       "m api was started once more than needed",
@@ -166,13 +164,13 @@ const record: FaultRecord = {
   ],
 };
 
-describe("the record of the faults", () => {
+describe("the fault record", () => {
   it("is read back as it was written", () => assert.deepEqual(readFaultRecord(writeFaultRecord(record)), record));
   it("is refused when a part of it is missing", () => {
     const partial = { ...record, acknowledged: undefined };
     assert.throws(() => readFaultRecord(JSON.stringify(partial)), /acknowledged/);
   });
-  it("is summed up, with what had to be done by hand left out of the times", () =>
+  it("is summarized, and manual recoveries are excluded from the times", () =>
     assert.deepEqual(faultSummary(record), [
       "3 faults in 32 runs of 1 retirements",
       "2 resumed by a plain `pulumi up`",

@@ -1,4 +1,4 @@
-/** `npm run check` shows shellcheck every script that is composed for hosts: none may be missing in its list. */
+/** `npm run check` runs shellcheck on a list of all host scripts. This test checks that the list is complete. */
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { hostScripts } from "../../scripts/host-scripts.ts";
 
 const house = join(import.meta.dirname, "../../providers");
 
-test("every function that composes a script or a probe is in the list", () => {
+test("every function that generates a script or a probe is in the list", () => {
   const files = readdirSync(house, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
   const composed = files.flatMap((file) => {
     const exported = /^export (?:const|function) (\w+(?:Script|Probe))\b/gm;

@@ -7,12 +7,10 @@ import { ESLint } from "eslint";
 import tseslint from "typescript-eslint";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-// The rules under test need no types, and loading those takes most of the time.
+// The rules under test need no type information, which would take most of the time to load.
 const eslint = new ESLint({ cwd: root, overrideConfig: tseslint.configs.disableTypeChecked });
 
-/**
- * What lint says of a text, each as `rule: message`. The text is linted in the place of an existing file.
- */
+/** Lints a text as if it were the content of an existing file, and returns each finding as `rule: message`. */
 async function complaints(file: string, text: string): Promise<string[]> {
   assert.ok(existsSync(join(root, file)), `there is no ${file}`);
   const results = await eslint.lintText(text, { filePath: join(root, file) });
@@ -61,7 +59,7 @@ const impure: [string, RegExp][] = [
   [`export const a = setTimeout(() => undefined, 1);\n`, /globals: .*setTimeout/],
 ];
 
-suite("what is not named as an effect is pure, and lint holds it to that", () => {
+suite("lint forbids side effects in files whose names do not allow them", () => {
   for (const [text, name] of pure)
     test(`allowed: ${name}`, async () =>
       assert.deepEqual(await complaints("providers/resources/node-drain/plan.ts", text), []));
@@ -81,14 +79,15 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
     "providers/remote/record/read.ts",
     "providers/formats/settings.ts",
   ])
-    test(`${file} too`, async () => assert.match((await complaints(file, clock)).join("\n"), /syntax: .*no clock/));
+    test(`${file} must not read the clock`, async () =>
+      assert.match((await complaints(file, clock)).join("\n"), /syntax: .*no clock/));
   for (const file of [
     "providers/resources/node-drain/apply.ts",
     "providers/actions/collect-cluster.ts",
     "providers/remote/lock/take-lock.ts",
   ])
-    test(`not ${file}`, async () => assert.deepEqual(await complaints(file, clock), []));
-  test("in remote/ it does not know its neighbours", async () => {
+    test(`${file} may read the clock`, async () => assert.deepEqual(await complaints(file, clock), []));
+  test("a pure file in remote/ must not import its neighbours", async () => {
     const text = `import { a } from "./take-lock.ts";\nexport const b: unknown = a;\n`;
     assert.match((await complaints("providers/remote/lock/owner.ts", text)).join("\n"), /imports: .*beside it/);
   });
@@ -124,7 +123,7 @@ suite("layers", () => {
     });
 });
 
-test("only providers/remote/ssh/ speaks SSH", async () => {
+test("only providers/remote/ssh/ may import the SSH library", async () => {
   const text = `import { Client } from "ssh2";\nexport const a = new Client();\n`;
   const rule = /^no-restricted-imports: .*only providers\/remote\/ssh\/ speaks SSH/;
   for (const file of ["tools/say.ts", "providers/remote/lock/take-lock.ts", "providers/resources/node-drain/apply.ts"])
@@ -132,7 +131,7 @@ test("only providers/remote/ssh/ speaks SSH", async () => {
   assert.deepEqual(await complaints("providers/remote/ssh/connect.ts", text), []);
 });
 
-test("what works on hosts does not speak to the engine", async () => {
+test("code that works on hosts must not import the Pulumi SDK", async () => {
   const text = `import * as pulumi from "@pulumi/pulumi";\nexport const a = pulumi.getStack();\n`;
   for (const file of [
     "providers/engine/lifecycle/session.ts",
@@ -144,7 +143,7 @@ test("what works on hosts does not speak to the engine", async () => {
     assert.deepEqual(await complaints(file, text), []);
 });
 
-test("one file may use private parts of a library", async () => {
+test("only one file may use private parts of a library", async () => {
   const text = `export const a = (client: { _sock: number }): number => client._sock;\n`;
   assert.match((await complaints("providers/remote/ssh/connection.ts", text)).join("\n"), /no-underscore-dangle/);
   assert.deepEqual(await complaints("providers/remote/library-internals.ts", text), []);

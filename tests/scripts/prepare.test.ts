@@ -1,4 +1,4 @@
-/** An install from a git URL pays for every devDependency, and for every run of `prepare`. */
+/** Keeps an install from a git URL fast. Such an install downloads every devDependency, and runs `prepare` twice. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -21,7 +21,7 @@ test("devDependencies are only the compiler and types; other tools belong in too
 test("npm's install in its temporary clone neither compiles nor installs tools", (context) => {
   const clone = mkdtempSync(join(tmpdir(), "prepare-"));
   context.after(() => rmSync(clone, { recursive: true }));
-  // With only these files and no npm on PATH, either would fail.
+  // With only these files and no npm on PATH, both compiling and installing would fail.
   for (const file of ["scripts/prepare.mjs", "tools/install.mjs", "providers/remote/machine/process-lock.mjs"])
     cpSync(join(root, file), join(clone, file));
   const env = { PATH: clone, HOME: clone, npm_command: "install", npm_config_local_prefix: clone };

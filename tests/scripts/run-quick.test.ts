@@ -1,4 +1,4 @@
-/** The runner of `npm test` fails whenever a test did not run and pass. */
+/** Tests that the runner of `npm test` fails unless every test ran and passed. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -24,7 +24,7 @@ test("a file that cannot be loaded, or a skipped test, fails the run", () => {
 for (const files of ${JSON.stringify([[passes], [passes, throws], [passes, skips]])})
   console.log("success:", await runQuickTests({ files }));`,
   );
-  // Node refuses to start a run inside a test's process, which it knows by this variable.
+  // Node refuses to start a test run inside a test process, which it detects by this variable.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
   const { stdout, stderr } = spawnSync(process.execPath, [runner], { env, encoding: "utf8" });
   assert.deepEqual(stdout.match(/^success: .*/gm), ["success: true", "success: false", "success: false"], stderr);

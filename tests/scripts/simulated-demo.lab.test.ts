@@ -1,4 +1,4 @@
-/** `npm run demo` for a user who is not root: the real engine, on the simulated cluster. */
+/** Runs `npm run demo` as a non-root user, which uses the real engine and the simulated cluster. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { programRoot } from "../../providers/formats/text/own-command.ts";
 
 test("without root, the demo simulates the hosts and says so", async () => {
-  // in a user namespace of its own, the process is `nobody` and has no capabilities
+  // In its own user namespace, the process is `nobody` and has no capabilities.
   const asNobody = ["--user", "--map-user=65534", "--map-group=65534"];
   const demo = [process.execPath, join(programRoot, "scripts/demo.ts")];
   const { stdout, stderr } = await promisify(execFile)("unshare", [...asNobody, ...demo]);

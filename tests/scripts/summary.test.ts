@@ -1,4 +1,4 @@
-/** The end of the demo's file, on files as a real run leaves them. */
+/** Tests the last section of the demo's log, using files like those of a real run. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,7 +39,7 @@ const left: DemoResult = {
   took: { adopt: "21 s", decommission: "3 min 36 s" },
 };
 
-test("everything that the run left is told, files beside the hosts' folders too", () => {
+test("lists everything that the run created, including files outside the hosts' folders", () => {
   const message = demoSummary(left);
   assert.match(
     message,
@@ -52,7 +52,7 @@ test("everything that the run left is told, files beside the hosts' folders too"
   assert.match(message, /\nadopt: 21 s\ndecommission: 3 min 36 s\nstate: 2 KiB\n$/);
 });
 
-test("what is not there is left out", () => {
+test("omits files that do not exist", () => {
   const message = demoSummary({ ...left, archive: join(folder, "none"), state: join(folder, "none") });
   assert.match(message, /== servers of lb-1 before\nnone\n/);
   assert.match(message, /== backups, off the hosts, in \S+\nnone\n\n== what it took\n/);

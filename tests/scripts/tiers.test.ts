@@ -50,7 +50,7 @@ test("npm test takes a file, a folder, a part of a path or a part of a title", (
 test("a story's name selects only that story", () =>
   assert.deepEqual(selectLabTests(["return"]), ["tests/lab/return.test.ts"]));
 
-test("a word of another tier, or of none, is refused with the command to run", () => {
+test("an argument for another tier, or for no tier, is refused with the command to run", () => {
   const unknown = ["no", "such", "test"].join("_");
   assert.throws(() => selectQuickTests(["decommission"]), /Run: npm run test:lab -- decommission$/);
   assert.throws(() => selectLabTests(["text/quote"]), /Run: npm test -- text\/quote$/);

@@ -1,42 +1,41 @@
-/** Which certificate authorities a verified archive of a master holds, from the manifest beside it. */
+/** Finds the CAs in a master's archive by reading the archive's manifest. */
 import { createHash } from "node:crypto";
 import { type ArchiveEntry, serialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { largestTree } from "../master/ca-shell.ts";
 import type { AuthorityFacts } from "../master/facts.ts";
 
-/** OpenShift's own, or etcd's. */
 export type CaName = "openshift" | "etcd";
 
-/** An entry of the manifest, as far as it counts here. */
+/** The fields of a manifest entry that are needed to find a CA. */
 export type ManifestEntry = Pick<ArchiveEntry, "path" | "type" | "size"> & {
   readonly sha256?: string | undefined;
   readonly target?: string | undefined;
 };
 
 export interface AuthorityPlace extends AuthorityFacts {
-  /** Entries to unpack for it, with the files elsewhere that its hard links point to. */
+  /** The archive entries to extract for this CA, including the targets of its hard links. */
   readonly members: readonly string[];
 }
 
-/** An archive of this machine that holds a certificate authority. */
+/** A local archive that contains a CA. */
 export interface ArchivedCa {
   readonly archive: string;
-  /** The plain archive's hash according to its manifest, hexadecimal. */
+  /** The SHA-256 of the unencrypted archive, as recorded in its manifest. */
   readonly sha256: string;
   readonly bytes: number;
-  /** ISO, UTC. */
+  /** ISO 8601 timestamp in UTC. */
   readonly takenAt: string;
-  /** The file here is encrypted: hash and size of what is stored. */
+  /** The hash and size of the file on disk. Set only if the archive is encrypted. */
   readonly stored?: { readonly sha256: string; readonly bytes: number };
   readonly places: readonly AuthorityPlace[];
-  /** Folders of other signers in it. */
+  /** The folders of other CAs in the archive, such as the CA for logging. */
   readonly signers?: readonly string[];
 }
 
 const hex64 = /^[0-9a-f]{64}$/;
 
-/** @param serials text of each serial file, by its path in the archive */
+/** @param serials the content of each CA serial file, keyed by its path in the archive */
 export function authorityPlaces(
   entries: readonly ManifestEntry[],
   serials: Readonly<Record<string, string>>,
@@ -65,7 +64,7 @@ const parentOf = (path: string): string => path.replace(/\/[^/]*$/, "");
 
 type Index = ReadonlyMap<string, ManifestEntry>;
 
-/** A file's hash, following hard links; empty where the manifest has none. */
+/** Returns a file's hash, following hard links. Returns an empty string if the manifest has no hash for the file. */
 function contentHash(index: Index, path: string, depth = 0): string {
   const entry = index.get(path);
   if (entry === undefined || depth > 4) return "";
@@ -74,7 +73,7 @@ function contentHash(index: Index, path: string, depth = 0): string {
   return entry.type === "link" ? contentHash(index, entry.target ?? "", depth + 1) : "";
 }
 
-/** The digest that `tree` of ca-shell.ts prints on the host, and the archive's members that make it. */
+/** Computes the same digest as the shell function `tree` in ca-shell.ts, and lists the archive entries it covers. */
 function treeOf(index: Index, root: string): { digest: string; members: string[] } {
   const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => index.has(path));
   const inside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
@@ -87,7 +86,7 @@ function treeOf(index: Index, root: string): { digest: string; members: string[]
     .filter(({ type }) => type !== "folder")
     .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(index, path) }))
     .sort((a, b) => Buffer.compare(a.name, b.name));
-  // a name that is no UTF-8 is not in the manifest as it is on the host
+  // The manifest cannot store a file name that is not valid UTF-8, so the digest would differ from the host's.
   if (files.some(({ hash, name }) => hash === "" || name.includes("\uFFFD"))) return { digest: "", members };
   const digest = createHash("sha256");
   for (const { name, hash } of files) digest.update(`${hash}  `).update(name).update("\n");

@@ -1,4 +1,4 @@
-/** Which files of a master's archive a new machine gets, and what its facts are once it has them. */
+/** Selects the archived files to restore on a new machine, predicts its facts, and lists the services to restart. */
 import { type ArchiveEntry, serialFiles } from "../../formats/archive-entries.ts";
 import { mapValues } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
@@ -8,7 +8,7 @@ import { mountsOf, pathsBeyond } from "../master/pod-mounts.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { authorityPlaces } from "./archived-ca.ts";
 import { installedPaths, optionalSettingPaths } from "./script.ts";
-/** Where an archive may have the manifests of API, controllers and etcd. */
+/** The possible paths of the API, controllers and etcd manifests in an archive. */
 export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pods}/${name}`);
 export const hasApiManifest = (paths: readonly string[]): boolean =>
   paths.some((path) => /(?:^|\/)apiserver\.yaml$/.test(path));
@@ -17,7 +17,7 @@ const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`
 export const packagesPath = "/packages.txt";
 const absentPath = "/absent.txt";
 
-/** The files by which an archive is judged. */
+/** The files that are read from an archive to decide whether a master can be restored from it. */
 export const judgedPaths: readonly string[] = [
   ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packagesPath],
   absentPath,
@@ -27,19 +27,19 @@ export const judgedPaths: readonly string[] = [
   ...serialFiles.map((path) => `/${path}`),
 ];
 
-/** The rest of /etc/sysconfig describes the old machine: its network cards, disks and subscription. */
+/** The paths to restore. The rest of /etc/sysconfig describes the old machine's network, disks and subscription. */
 const masterOwnPaths: readonly string[] = [
   ...["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
   ...[...nodeServiceUnits, "docker", "docker-network", "flanneld", "iptables"].map((name) => `/etc/sysconfig/${name}`),
-  // the sync pod takes the Node's name from it
+  // The sync pod reads the Node's name from this file.
   "/etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE",
   "/etc/pki/ca-trust/source/anchors",
-  // the kubelet's log-ins at registries
+  // The kubelet's credentials for image registries.
   "/var/lib/origin/.docker",
   ...installedPaths,
 ];
 
-/** A static pod may mount these, and every machine has its own. */
+/** Paths that are specific to each machine. They are not restored, even if a static pod mounts them. */
 const machineOwnPaths: readonly string[] = [
   ...["/etc", "/var", "/var/lib", "/var/lib/origin"],
   ..."pki ssl localtime hosts hostname machine-id resolv.conf sysconfig ssh fstab passwd group shadow"
@@ -47,26 +47,25 @@ const machineOwnPaths: readonly string[] = [
     .map((name) => `/etc/${name}`),
 ];
 
-/** Files of an archive by their absolute paths. */
+/** The files of an archive, keyed by absolute path. */
 export type ArchivedTexts = ReadonlyMap<string, FileFacts>;
 
 export const manifestsIn = (texts: ArchivedTexts): string[] =>
   manifestPaths.flatMap((path) => texts.get(path)?.text ?? []);
 
-/** What of the archive is put back, absolute. */
 export function pathsToRestore(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const archived = new Set(entries.map(({ path }) => `/${path}`));
   const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineOwnPaths.includes(path));
   return [...masterOwnPaths, ...pathsBeyond(masterOwnPaths, mounted)].filter((path) => archived.has(path));
 }
 
-/** Settings that the old machine may have had: the backup neither saved them nor listed them as absent. */
+/** Lists the settings that the backup neither saved nor recorded as absent, so the old machine may have had them. */
 export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const known = new Set([...entries.map(({ path }) => `/${path}`), ...(texts.get(absentPath)?.text.split("\n") ?? [])]);
   return optionalSettingPaths.filter((path) => !known.has(path));
 }
 
-/** Why no master can be made of this archive; undefined if one can. */
+/** Returns the reason why a master cannot be restored from this archive, or undefined if it can. */
 export function flawOfArchive(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string | undefined {
   const [unit] = nodeServiceUnits.flatMap((name) => texts.get(unitPath(name)) ?? []);
   if (unit === undefined || !entries.some(({ path }) => path === "usr/local/bin/master-restart"))
@@ -74,7 +73,7 @@ export function flawOfArchive(entries: readonly ArchiveEntry[], texts: ArchivedT
   return unit.text.includes("/var/lib/containers/atomic") ? "is of an Atomic Host, whose node is not in it" : undefined;
 }
 
-/** The facts of an empty machine as they are once it has the archive's files, with its manifests in disabled/. */
+/** Predicts the facts of an empty machine after the archive is restored, with the manifests still in disabled/. */
 export function factsOnceRestored(
   facts: MasterFacts,
   entries: readonly ArchiveEntry[],
@@ -100,7 +99,7 @@ export function factsOnceRestored(
   };
 }
 
-/** What reads the files, and how to make it read them again. That is only said, not done. */
+/** For each path pattern: the service that reads those files, and how to reload it. The user runs these commands. */
 const readers: readonly [below: RegExp, advice: string][] = [
   [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
   [
@@ -126,6 +125,6 @@ const readers: readonly [below: RegExp, advice: string][] = [
   [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],
 ];
 
-/** One line for each thing that reads one of these paths. */
+/** Returns one line of advice for each service that reads one of these paths. */
 export const restartAdvice = (paths: readonly string[]): string[] =>
   readers.filter(([below]) => paths.some((path) => below.test(path))).map(([, advice]) => advice);

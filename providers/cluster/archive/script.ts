@@ -1,7 +1,6 @@
 /**
- * The scripts that pack a master's files (vendor's 5.2.1.1 and 5.2.1.2) on its host, and the readers of what they
- * print. `prepareScript` counts, lists the packages and announces a size; `streamScript` runs tar once, for the host's
- * own copy and for standard output at the same time.
+ * The scripts that archive a master's files on the host (sections 5.2.1.1 and 5.2.1.2 of the vendor's guide), and the
+ * parsers of their output.
  */
 import type { BackupEnding, BackupPlace } from "../../formats/backup-names.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
@@ -9,19 +8,19 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { masterPaths, nodeServiceUnits, volumeFolderName } from "../paths.ts";
 import { beginShell, resumeShell, tarAttributesShell } from "./shell.ts";
 
-/** What goes into an archive, with the vendor's layout: `etc/origin/…`. */
+/** The content of an archive. Entries have relative paths such as `etc/origin/…`, as in the vendor's procedure. */
 export interface ArchiveContent {
   readonly paths: readonly string[];
-  /** Paths below these, which absent.txt names too when they are missing. */
+  /** Paths inside `paths` that are also listed in absent.txt if they are missing. */
   readonly noted: readonly string[];
-  /** Put packages.txt in. */
+  /** Whether to include packages.txt, the list of installed packages. */
   readonly packages: boolean;
 }
 
-/** Settings that openshift-ansible writes on some hosts. Releases up to 0.13.0 did not save them. */
+/** Settings that openshift-ansible writes on some hosts. Releases up to 0.13.0 did not back them up. */
 export const optionalSettingPaths: readonly string[] = ["/etc/firewalld", "/etc/multipath.conf", "/etc/tuned"];
 
-/** What openshift-ansible writes beside the vendor's list, and a new machine needs to become the master. */
+/** Files that openshift-ansible installs and a new master needs, but that the vendor's backup procedure omits. */
 export const installedPaths: readonly string[] = [
   ...["master-restart", "master-exec", "master-logs", "openshift-node"].map((name) => `/usr/local/bin/${name}`),
   ...nodeServiceUnits.flatMap((unit) => [".service", ".service.d"].map((end) => `/etc/systemd/system/${unit}${end}`)),
@@ -65,16 +64,16 @@ export const etcdConfigContent: ArchiveContent = {
 };
 
 /**
- * Pods' volumes are skipped by the name of the kubelet's folder. `--one-file-system` would also skip a configuration
- * folder that is a mount point, and would still save every emptyDir.
+ * Skips pod volumes by excluding the kubelet's folder by name. `--one-file-system` is not used, because it would skip a
+ * configuration folder that is a mount point, and would still save every emptyDir.
  */
 export const tarSkipsVolumes = sh`--exclude=${volumeFolderName}`;
 const findSkipsVolumes = sh`-name ${volumeFolderName} -prune -o`;
 
-/** Archives up to so many MiB are always compressed; larger ones only if that halves a sample of their files. */
+/** Archives up to this size in MiB are always compressed. Larger ones are compressed only if gzip halves a sample. */
 const alwaysCompressed = 64;
 
-/** Counts and lists the files, for `parsePrepared`. Leaves its scratch folder for `streamScript`. */
+/** Counts and lists the files and packages, for `parsePrepared`. Keeps its temporary folder for `streamScript`. */
 export function prepareScript(place: BackupPlace, content: ArchiveContent): string {
   const relative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
@@ -85,7 +84,7 @@ for path in ${relative([...content.paths, ...content.noted])}; do
 done
 set --
 for path in ${relative(content.paths)}; do`,
-    // where a path is a link, what it points to is saved too
+    // If a path is a symbolic link, its target is saved too.
     String.raw`  [ -e "$path" ] || [ -L "$path" ] || continue
   set -- "$@" "$path"
   [ -L "$path" ] && target=$(readlink -e -- "$path" | cut -c 2-) && case $target in "" | -*) ;; *) set -- "$@" "$target" ;; esac
@@ -120,16 +119,13 @@ landed=yes`,
   ].join("\n");
 }
 
-/** rpm where it manages the host (it may be there as a mere tool), else dpkg. */
+/** Lists the packages with rpm. Falls back to dpkg if rpm is missing, or is installed but lists no packages. */
 const packageList = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >"$work/packages"
 [ -s "$work/packages" ] || dpkg-query -W >"$work/packages" 2>/dev/null || echo "neither rpm nor dpkg lists packages here" >"$work/packages"
 sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "packages.txt cannot be written"
 own="packages.txt absent.txt"`;
 
-/**
- * `copy` writes standard input to $part and to standard output. Perl does it 256 KiB at a time: the 8 KiB of coreutils'
- * tee cost a third of the speed.
- */
+/** `copy` works like `tee $part`. Perl with 256 KiB blocks is preferred: tee's 8 KiB blocks are a third slower. */
 const copyShell = String.raw`copy() {
   if command -v perl >/dev/null 2>&1; then perl -e 'use strict; my $b; open(my $f, ">", $ARGV[0]) or die "$!\n";
     sub put { my ($h, $o) = (shift, 0); while ($o < length $b) { my $n = syswrite($h, $b, length($b) - $o, $o); die "$!\n" unless defined $n; $o += $n } }
@@ -137,7 +133,7 @@ const copyShell = String.raw`copy() {
   else tee -- "$part"; fi
 }`;
 
-/** Packs to $part and to standard output. `parseCounted` reads what it prints on standard error at its end. */
+/** Runs tar once, and writes the archive to both $part and stdout. `parseCounted` parses the totals on stderr. */
 export function streamScript(place: BackupPlace, ending: BackupEnding): string {
   return [
     resumeShell(place),
@@ -157,23 +153,22 @@ landed=yes`,
   ].join("\n");
 }
 
-/** What `prepareScript` announced. */
 export interface Prepared {
-  /** Bytes of the archive before compression, at most. */
+  /** An upper bound for the size of the uncompressed archive, in bytes. */
   readonly announced: number;
-  /** Entries that were there a moment ago, folders too. */
+  /** The number of files and folders that were found before archiving began. */
   readonly count: number;
   readonly ending: "tar" | "tar.gz";
   readonly packages: number;
   readonly machineId: string;
-  /** `tar: tar (GNU tar) 1.34`. */
+  /** Tool versions, such as `tar: tar (GNU tar) 1.34`. */
   readonly tools: readonly string[];
   readonly absent: readonly string[];
-  /** What is saved, absolute. */
+  /** The absolute paths that are archived. */
   readonly paths: readonly string[];
 }
 
-/** @throws Refusal when a number is missing */
+/** @throws Refusal if a number is missing from the output */
 export function parsePrepared(stdout: string): Prepared {
   const words = linesByWord(stdout);
   return {
@@ -188,23 +183,22 @@ export function parsePrepared(stdout: string): Prepared {
   };
 }
 
-/** What the host counted of an archive. */
 export interface ArchiveCounts {
-  /** All entries of the archive, folders too. */
+  /** The number of entries in the archive, including folders. */
   readonly entries: number;
-  /** Entries that are no folders. */
+  /** The number of entries that are not folders. */
   readonly files: number;
-  /** What tar reported: sockets left out, files that changed while they were read. Safe to show. */
+  /** Warnings from tar about skipped sockets and files that changed during the read. Escaped for display. */
   readonly notes: readonly string[];
 }
 
-/** @throws Refusal when a number is missing */
+/** @throws Refusal if a number is missing from the output */
 export function parseCounted(output: string): ArchiveCounts {
   const words = linesByWord(output);
   return { entries: numberAfter(words, "entries"), files: numberAfter(words, "files"), notes: words.get("note") ?? [] };
 }
 
-/** Size and hash of a backup that lies on the host. @throws Refusal when one is missing */
+/** @throws Refusal if the size or the hash is missing from the output */
 export function parseSizeAndHash(stdout: string): { bytes: number; sha256: string } {
   const words = linesByWord(stdout);
   const sha256 = words.get("sha256")?.[0] ?? "";
@@ -213,7 +207,7 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
   return { bytes: numberAfter(words, "bytes"), sha256 };
 }
 
-/** Lines `word rest`, by word. */
+/** Groups lines of the form `key value` by their key. */
 export function linesByWord(stdout: string): ReadonlyMap<string, readonly string[]> {
   const byWord = new Map<string, string[]>();
   for (const line of stdout.split("\n")) {

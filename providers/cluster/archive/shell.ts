@@ -1,26 +1,24 @@
 /**
- * The pieces of shell that all backup scripts share, with the variables $folder, $part and $work. A script that fails
- * says why in its last line on stderr, and removes what it wrote. A backup gets its final name only in `sealScript`,
- * when the copies here and on the host are verified.
+ * Shell code that all backup scripts share. $folder is the backup folder, $part the unfinished backup, and $work a
+ * temporary folder. A script that fails prints the reason as its last line on stderr, and removes what it wrote.
  */
 import type { BackupPlace } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
-/** Files of a killed run. We hold the cluster's lock, so no other run is still writing them; this one may be. */
+/** Globs for files left by a killed run. No other run is writing them, because this run holds the cluster lock. */
 const unfinishedFiles = ["work", "part"].map(
   (ending) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${ending}`,
 );
 
-/** `die` says why, and ends the script. `landed` is set when $part has to stay, for the copy. */
+/** `die` prints an error and exits. A script sets `landed` on success, so that the cleanup keeps $part. */
 const preamble = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
 
 /**
- * Private folder, private files, everything temporary removed however it ends (KILL excepted: the next run removes it
- * then).
- * @param scratch other paths to remove at the beginning and at the end
+ * Creates the private backup folder, and removes temporary files on exit. After SIGKILL, the next run removes them.
+ * @param scratch additional paths to remove at the start and on exit
  */
 export function beginShell(place: BackupPlace, scratch: readonly string[] = []): string {
   return [
@@ -38,7 +36,7 @@ room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB fr
   ].join("\n");
 }
 
-/** The same variables for a later script of the same run. */
+/** Sets the same variables as `beginShell`, for a later script of the same backup. */
 export const resumeShell = (place: BackupPlace): string =>
   [
     preamble,
@@ -47,16 +45,16 @@ export const resumeShell = (place: BackupPlace): string =>
 ${cleanupOnExit("clean")}`,
   ].join("\n");
 
-/** sha256 of standard input; openssl's is several times as fast as coreutils' on machines of the last ten years. */
+/** `sum` prints the SHA-256 of stdin. It prefers openssl, which is several times as fast on modern machines. */
 const sumShell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
 
-/** Tries which attributes this tar can keep: RHEL 7's 1.26 knows all three, other builds do not. */
+/** Sets $kept to the attribute options that this tar supports. tar 1.26 of RHEL 7 has all three; some builds do not. */
 export const tarAttributesShell = String.raw`kept=
 for option in --xattrs --acls --selinux; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done`;
 
 /**
- * `pack <tar arguments>`: into $part, then read back whole. Sets $entries, $files (entries that are no folders), $code
- * (1 = tar saw files change).
+ * `pack <tar arguments>` writes an archive to $part, and verifies it by reading it back. It sets $entries, $files (the
+ * entries that are not folders) and $code (1 if files changed while tar read them).
  */
 export const packShell = String.raw`${tarAttributesShell}
 pack() {
@@ -67,7 +65,7 @@ pack() {
   entries=$(wc -l <"$work/list"); files=$(grep -vc '/$' "$work/list")
 }`;
 
-/** Brings $part to disk, and prints its size and hash. It stays there for the copy. */
+/** Flushes $part to disk, and prints its size and hash. The file is kept, so that it can be downloaded. */
 export const hashShell = String.raw`${sumShell}
 ${flushShell}
 chmod 600 -- "$part" && flush "$part" || die "$part cannot be brought to disk"
@@ -75,17 +73,17 @@ bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die 
 printf 'bytes %s\nsha256 %s\n' "$bytes" "$hash"
 landed=yes`;
 
-/** The archive's numbers, and what tar had to say (sockets, files that changed), at most 40 lines of it. */
+/** Prints the entry counts, and up to 40 lines of tar's warnings (skipped sockets, changed files). */
 export const countsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries" "$files"
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 
-/** Brings $part to the host's disk and reads it back: prints its `bytes` and `sha256`. */
+/** Flushes $part to the host's disk, reads it back, and prints its size and hash. */
 export const verifyScript = (place: BackupPlace): string =>
   [resumeShell(place), sh`[ -f "$part" ] && [ ! -L "$part" ] || die "$part is not there any more"`, hashShell].join(
     "\n",
   );
 
-/** Gives $part its final name, after `verifyScript` has shown that it is what was copied. */
+/** Gives $part its final name. Run it only after `verifyScript` has confirmed that $part matches the local copy. */
 export const sealScript = (place: BackupPlace): string =>
   [
     resumeShell(place),
@@ -101,5 +99,4 @@ export const listBackupsScript = (folder: string): string =>
 
 export const removeBackupsScript = (paths: readonly string[]): string => sh`rm -f -- ${paths}`;
 
-/** Removes what is there of a backup that was not finished. */
 export const discardScript = (place: BackupPlace): string => sh`rm -rf -- ${place.work} ${place.part}`;

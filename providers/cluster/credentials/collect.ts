@@ -1,4 +1,4 @@
-/** Queries a host for its credentials. Reads only. */
+/** Queries a host for its credentials, without changing anything. */
 import type { Unreachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import {
@@ -14,7 +14,7 @@ import type { Credential } from "./table.ts";
 
 const listing = { what: "looking for credentials", deadline: 2 * listingLimits.seconds };
 
-/** The credentials of the table that are on the host, and those that the content search finds. Never throws. */
+/** Finds the table's credentials on the host, by path and by searching file contents. Never throws. */
 export function probeCredentials(
   host: RemoteHost,
   table: readonly Credential[],
@@ -26,9 +26,9 @@ export function probeCredentials(
 }
 
 /**
- * The files of the table that may be destroyed on the host.
- * @param root put in front of every path; for tests
- * @throws RemoteError; Error if the answer is incomplete
+ * Lists and hashes the credential files on the host that may be destroyed.
+ * @param root a prefix for all paths, used by tests
+ * @throws RemoteError, or Error if the output is incomplete
  */
 export async function probeDestroyableFiles(
   host: RemoteHost,

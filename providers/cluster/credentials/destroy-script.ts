@@ -6,12 +6,12 @@ import { localPathsShell } from "./local-paths-shell.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
 /**
- * `destroy HASH PATH…`: files of one content go together. They may be one file with several names, and the first to go
- * would change the others. Certificates are public and only removed, since openshift-ansible links the CA's certificate
- * into every folder.
+ * `destroy HASH PATH…` checks all files with the same content before it shreds any, because they may be hard links to
+ * one file. Certificates are public and are only unlinked, since openshift-ansible hard-links the CA certificate into
+ * every folder.
  *
- * `destroy_in_home HASH PATH`: a user can swap the file or its folder for a link at any time. So the file is opened
- * once, and that open file is checked and overwritten.
+ * `destroy_in_home HASH PATH` opens the file once, and then checks and overwrites that open file, because the user
+ * could replace the file or its folder with a link at any time.
  */
 const destroyShell = String.raw`is_plain() { resolve "$1"
   case $? in 1) return 1 ;; 2) printf '%s is not on a local file system\n' "$1" >&2; return 1 ;; esac
@@ -36,9 +36,8 @@ destroy_in_home() (
 )`;
 
 /**
- * Destroys these files, each only if it is on a local file system and is still what was hashed. Safe to run twice; what
- * fails is reported on standard error.
- * @param machine the host's machine id; on another machine nothing is done, exit 3
+ * Destroys each file if it is on a local file system and its hash is unchanged. Safe to run twice. Errors go to stderr.
+ * @param machine the expected machine id; on any other machine the script does nothing and exits with 3
  */
 export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
   const others = files.filter(({ inUserHome }) => !inUserHome);
@@ -53,14 +52,14 @@ export function destroyFilesScript(machine: string, files: readonly HashedFile[]
   ].join("\n");
 }
 
-/** Paths a command line names at most: an administrator pastes it. */
+/** The maximum number of paths in one command, so that an administrator can still paste it. */
 const perCommand = 40;
 
 const chunks = (paths: readonly string[]): string[][] => inChunks(paths, perCommand);
 
 const shredFound = "-exec shred -u -- {} +";
 
-/** The command for a user's file first checks that the file has not become a link. */
+/** For a file in a user's home folder, the command first checks that the file has not been replaced by a link. */
 export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
   ...chunks(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
     (paths) => sh`shred -u -- ${paths}`,
@@ -82,17 +81,17 @@ function commandsFor(found: readonly FoundCredential[], handling: CredentialHand
 /** Commands to paste as root on the host, for the items whose handling is `destroy`. */
 export const shredCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "destroy");
 
-/** The same for the backups and etcd's data on the host's own disks. */
+/** Commands to paste as root on the host, to shred its backups and etcd's data. */
 export const wipeCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "wipe");
 
-/** Quoted but for its asterisks. */
+/** Quotes a glob for the shell, leaving its asterisks unquoted. */
 const quoteGlob = (glob: string): string =>
   glob
     .split("*")
     .map((piece) => (piece === "" ? "" : quote(piece)))
     .join("*");
 
-/** Commands for a host that could not be checked, backups last. Its mounts are unknown, so find checks each file's. */
+/** Commands for a host that could not be checked, backups last. Its mounts are unknown, so find tests `-fstype`. */
 export function uncheckedShredCommands(table: readonly Credential[]): string[] {
   const certain = table.filter(({ review, content }) => review === undefined && content === undefined);
   const onLocalDisk = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
@@ -107,7 +106,7 @@ const conditions = {
   key: "private keys",
 } as const;
 
-/** What a plan shows: everything that destroying the table's credentials may touch. */
+/** The commands that the plan shows. They cover every file that may be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
   const certain = table.filter(({ content }) => content === undefined);
   const conditional = table.flatMap(({ files = [], searched = [], content }) => {

@@ -1,76 +1,74 @@
-/** Lists the credentials on a host, and decides what may be done with each. A key's content never comes back. */
+/** Lists the credentials on a host, and decides what may be done with each. Keys never leave the host. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { listingShell } from "./listing-shell.ts";
 import { credentialMatcher, isAmongStaticPods, isSearchedPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
-/** A file or folder that is there, or a place on a network mount where one may be. */
+/** A credential file or folder on a host, or an unchecked path on a network mount that may contain one. */
 export interface FoundCredential {
   readonly path: string;
   /** Its entry in the table of credentials. */
   readonly of: Credential;
   readonly handling: CredentialHandling;
-  /** Why a person must decide; only for `review`. */
+  /** Why the administrator must decide. Set only if `handling` is `review`. */
   readonly reason?: string;
-  /** Files in it; undefined for a file. */
+  /** The number of files in the folder. Undefined for a single file. */
   readonly files?: number;
-  /** The subject of its certificate, RFC 2253. */
+  /** The subject of its certificate, in RFC 2253 format. */
   readonly subject?: string;
-  /** ISO 8601. */
+  /** The expiry date of its certificate, in ISO 8601 format. */
   readonly notAfter?: string;
-  /** It holds a token, which has no end. */
+  /** The file contains a token, which never expires. */
   readonly token?: true;
-  /** Where the path leads, if there is a link in it. */
+  /** The resolved path, if `path` contains a symbolic link. */
   readonly realPath?: string;
-  /** It is in the home folder of a user other than root, who can replace it with a link at any time. */
+  /** The file is in the home folder of a non-root user, who can replace it with a link at any time. */
   readonly inUserHome?: true;
 }
 
 export interface CredentialFacts {
   readonly found: readonly FoundCredential[];
-  /** The host could look into certificates. */
+  /** Whether the host has openssl, which is needed to read certificates. */
   readonly openssl: boolean;
-  /** Neither its answer nor the search was cut short. */
+  /** Whether the listing is complete: the output was not truncated, and the search reached no limit. */
   readonly whole: boolean;
 }
 
 /** A regular file on a local file system that may be destroyed. */
 export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
-  /** Without links. */
+  /** The path with all symbolic links resolved. */
   readonly path: string;
-  /** Its path in the table, if that has a link in it. */
+  /** The path as the table lists it, if that path contains a symbolic link. */
   readonly listedAs?: string;
-  /** Its content's hash, hexadecimal. */
   readonly sha256: string;
 }
 
-/** @param root put in front of every path; for tests */
+/** @param root a prefix for all paths, used by tests */
 export const credentialsScript = (table: readonly Credential[], root = ""): string =>
   withFramedOutput(`${listingShell(table, { hashing: false, root })}\npart credentials list`);
 
-/** @param root put in front of every path; for tests */
 export const hashedFilesScript = (table: readonly Credential[], root = ""): string =>
   withFramedOutput(`${listingShell(table, { hashing: true, root })}\npart files list`);
 
 const answerLines = (stdout: string, part: string, most: number): string[] =>
   partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, most);
 
-/** Reads the output of `credentialsScript`; malformed lines are ignored. */
+/** Parses the output of `credentialsScript`. Malformed lines are ignored. */
 export function credentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
   const lines = answerLines(stdout, "credentials", 10_000);
   const items = parseItems(lines, table).filter(({ found }) => found.files !== 0);
   const plain = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
   const isListed = (path = ""): boolean => plain.some((other) => path === other || path.startsWith(`${other}/`));
   return {
-    // a link adds nothing if its target is listed
+    // A link is omitted if its target is already listed.
     found: items.filter(({ found, isLink }) => !isLink || !isListed(found.realPath)).map(({ found }) => found),
     openssl: lines.includes("openssl"),
     whole: lines.includes("end") && !lines.some((line) => line === "cut" || isOverlong(line)),
   };
 }
 
-/** Reads the output of `hashedFilesScript`, taking only files of the table; undefined if it was cut off. */
+/** Parses the output of `hashedFilesScript`, keeping only files of the table. Returns undefined if it is truncated. */
 export function hashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
   const lines = answerLines(stdout, "files", 50_000);
   if (!lines.includes("end")) return undefined;
@@ -94,7 +92,7 @@ function hashedFilesOf({ found, details }: ListedItem): HashedFile[] {
   });
 }
 
-/** The path can be shown, pasted and given to tar as it is. */
+/** Checks whether the path can be displayed, pasted and passed to tar without escaping. */
 const isPlainPath = (path: string): boolean =>
   escapeControls(path) === path && !/[\\\ufffd]|\/\.{0,2}(?:\/|$)/.test(path);
 
@@ -109,7 +107,7 @@ const itemLine = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s
 const isItemStart = (line: string): boolean => /^(?:file|folder) /.test(line);
 const isOverlong = (line: string): boolean => isItemStart(line) && !itemLine.test(line);
 
-/** A path counts once, for the first entry that lists it. */
+/** A path that is listed more than once belongs to the first table entry that lists it. */
 function parseItems(lines: readonly string[], table: readonly Credential[]): ListedItem[] {
   const groups: string[][] = [];
   for (const line of lines)
@@ -154,7 +152,7 @@ function parseDetails(path: string, of: Credential, details: readonly string[]):
   });
 }
 
-/** `subject= CN=…` or `subject=CN=…`, `notAfter=Nov 23 10:00:00 2028 GMT`, `token`. */
+/** Parses one line: `subject= CN=…`, `subject=CN=…`, `notAfter=Nov 23 10:00:00 2028 GMT` or `token`. */
 function certificateIn(line: string): Pick<FoundCredential, "subject" | "notAfter" | "token"> {
   if (line === "token") return { token: true };
   const [, subject] = /^subject=\s*([^=].{0,300})$/.exec(line) ?? [];
@@ -163,7 +161,6 @@ function certificateIn(line: string): Pick<FoundCredential, "subject" | "notAfte
   return at === undefined ? {} : { notAfter: new Date(at * 1000).toISOString() };
 }
 
-/** `notAfter=Nov 23 10:00:00 2028 GMT` in seconds since the epoch; undefined for anything else. */
 function certificateEnd(line: string): number | undefined {
   const [, end = ""] = /^notAfter=([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d \d{4} GMT)$/.exec(line) ?? [];
   const at = Date.parse(end);

@@ -1,8 +1,8 @@
-/** Shell functions that find out which clusters a kubeconfig opens. They run on the host, so its content stays there. */
+/** Shell functions that find out which clusters a kubeconfig is for. They run on the host, so no secret leaves it. */
 import { sh } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
-/** Prints `server CA-data` for each cluster entry, in block or flow YAML or in JSON; `-` for what it lacks. */
+/** An awk program that prints `server CA-data` (`-` if missing) for each cluster entry in a YAML or JSON kubeconfig. */
 const entriesProgram = String.raw`function flush() { if (server != "") print server, (ca == "" ? "-" : ca); server = ca = "" }
 { line = " " $0
   while (match(line, /[^A-Za-z0-9_.\/-](cluster|server|certificate-authority-data)["']?[ \t]*:[ \t]*["']?/)) {
@@ -13,7 +13,7 @@ const entriesProgram = String.raw`function flush() { if (server != "") print ser
     if (key == "ce") ca = value } }
 END { flush() }`;
 
-/** The first of these that exists begins with the cluster's CA. None of them is ever destroyed. */
+/** The cluster's CA is the first certificate in the first of these files that exists. They are never destroyed. */
 const authorityFiles = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
 
 const ownKubeconfigs = [
@@ -23,10 +23,10 @@ const ownKubeconfigs = [
 ];
 
 /**
- * `clusters_of PATH` prints `own` if every entry is this cluster's, `mixed` if some are, `other` if all have another CA,
- * `none` without entries, and else `unsure`. An entry is this cluster's if its CA data has the cluster's CA. `oc login`
- * writes no CA: such an entry is this cluster's if its server is known from an entry with the CA, or is the public URL.
- * Needs `content PATH`, which prints a file.
+ * `clusters_of PATH` classifies a kubeconfig: `own` if every entry is for this cluster, `mixed` if some are, `other` if
+ * all have another CA, `none` if it has no entries, and otherwise `unsure`. An entry is for this cluster if it contains
+ * the cluster's CA. `oc login` writes entries without a CA; these match if their server is the public URL, or appears
+ * in an entry that has the CA. The caller must define `content PATH`, which prints a file.
  */
 export const kubeconfigShell = String.raw`entries() { content "$1" | ${sh`awk ${entriesProgram}`} | head -n 101; }
 ${sh`for path in ${authorityFiles}; do`}

@@ -1,4 +1,4 @@
-/** The shell code that lists a host's credentials. It prints paths, hashes, subjects and dates; never a secret. */
+/** The shell code that lists a host's credentials. It prints paths, hashes, subjects and dates, but never a secret. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { volumeFolderName } from "../paths.ts";
 import { kubeconfigShell } from "./kubeconfig-shell.ts";
@@ -6,10 +6,10 @@ import { homesShell, localPathsShell } from "./local-paths-shell.ts";
 import { largestSearchedFile, searchedContents } from "./paths.ts";
 import type { Credential } from "./table.ts";
 
-/** The limits of a listing. Reaching any of them but the depth prints `cut`. */
+/** The limits of a listing. The script prints `cut` when it reaches any of them except `depth`. */
 export const listingLimits = { seconds: 90, items: 1000, homes: 2000, filesPerFolder: 20_000, hits: 100, depth: 6 };
 
-/** Pods' volumes, containers, and folders of software, which come with test keys. */
+/** Folders that are not searched: pod volumes, containers, and software packages, which often ship test keys. */
 const unsearchedNames = [
   ...[volumeFolderName, "containers", ".git", ".cache", "examples", "testdata"],
   ...["node_modules", "site-packages", "dist-packages", "vendor", "gems"],
@@ -18,7 +18,10 @@ const unsearchedNames = [
 const secretSetting = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
 const kubeconfigSecret = `(client-key-data|token|password)["']? *: *["']?[^"'[:space:]]`;
 
-/** `describe PATH KIND` prints the subject and expiry date of the file's certificate, and whether it has a token. */
+/**
+ * `describe PATH KIND` prints the subject and expiry date of the file's certificate, and `token` if it has a token.
+ * For a kubeconfig, `embedded` reads an inline client certificate, and `named` reads one that is referenced by path.
+ */
 const describeShell = String.raw`certificate() { timeout 5 openssl x509 -noout -subject -enddate -nameopt RFC2253 | head -c 2000 | head -n 2; }
 embedded() { content "$1" | grep -aoE 'client-certificate-data["'"'"']?: *["'"'"']?[A-Za-z0-9+/=]+' | head -n 1 | grep -aoE '[A-Za-z0-9+/=]+$' | base64 -d | certificate; }
 named() { n=$(content "$1" | grep -aoE 'client-certificate["'"'"']?: *[^ ,}]+' | head -n 1 | sed "s/.*: *//; s/[\"']//g")
@@ -31,8 +34,11 @@ describe() { case $2:$1 in
   esac; }`;
 
 /**
- * `files_in FOLDER OPTION…` prints `./path` for each file, `foreign PATH` for each mount that is not local, and `cut`.
- * find would stat such a mount even to prune it, so the folders above it are read by the shell.
+ * Lists files without touching network mounts, which may hang. `cut` in the output means that the list is incomplete.
+ * - `in_time` sets $left to the seconds that remain. It prints `cut` and fails if the deadline has passed.
+ * - `files_in FOLDER OPTION…` prints `./path` for each file, and `foreign PATH` for each non-local mount. find would
+ * stat such a mount even to prune it, so the shell itself reads the folders above the mount.
+ * - `walk` stores that output in $list. `walked` prints its files. `notices N` prints its `cut` and its skipped mounts.
  */
 const walkShell = String.raw`in_time() { left=$((stop - $(date +%s))); [ $left -gt 0 ] || { echo cut; return 1; }; }
 files_in() ( below=$1; shift; in_time || exit
@@ -50,9 +56,16 @@ notices() { for notice in $(printf '%s\n' "$list" | grep -av '^\./' | sort -u); 
   case $notice in cut) echo cut ;; *) [ -z "$1" ] || unchecked "$1" "${"${notice#foreign }"}" ;; esac; done; }`;
 
 /**
- * `credential N PATH CONTENT` and `folder N PATH` print an item of the table's entry N. $uid is set within a home
- * folder, where no link is followed, and $searching within the content search. The package's own environment file has
- * USER:PASSWORD in a comment.
+ * Prints the items found for entry N of the table. An item is a `file` or `folder` line, followed by detail lines.
+ * - `reach N PATH TARGET` resolves TARGET into $real. On a non-local mount, it reports PATH as `unchecked` and fails.
+ * - `is_listed PATH` succeeds if the path, or a folder that contains it, has already been printed.
+ * - `credential N PATH CONTENT` prints a file if it has the required content. The details are its resolved path, any
+ * reason for a manual review, and its certificate or hash. `USER:PASSWORD@` is not treated as a secret, because the
+ * package's default environment file has it in a comment.
+ * - `folder N PATH` prints a folder and its number of files. If $hashing is set, it also prints each file's hash.
+ * - `matches FUNCTION N FOLDER GLOB CONTENT` calls `credential` or `folder` for each name that matches the glob.
+ *
+ * $uid is set inside a home folder, where links are reported but not followed. $searching is set during `search`.
  */
 const itemsShell = String.raw`unchecked() { printf 'file %s %s\nreview mount\n' "$1" "$2"; }
 reach() { resolve "$3"; case $? in 0) return 0 ;; 2) unchecked "$1" "$2" ;; esac; return 1; }
@@ -110,7 +123,10 @@ in_homes() { visited=$nl
 
 const pruned = unsearchedNames.map((name) => sh`-name ${name}`).join(" -o ");
 
-/** `search N FOLDER CONTENT EXPRESSION REPORTED`: with REPORTED, a mount that is skipped is an item of entry N. */
+/**
+ * `search N FOLDER CONTENT REGEX REPORT` greps the small files below FOLDER, and calls `credential` for each new match.
+ * If REPORT is not empty, skipped mounts are printed as items. `is_person` succeeds for root and for regular users.
+ */
 const searchShell = String.raw`search() {
   if [ -n "$5" ]; then reach "$1" "$2" "$2/."; else resolve "$2/."; fi && [ -z "$linked" ] && [ -n "$real" ] || return
   top=$real
@@ -151,9 +167,9 @@ function listedByContent({ searched = [], content, review }: Credential, n: numb
 }
 
 /**
- * Defines `list`, whose lines `credentialFacts` and `hashedFiles` read.
- * @param options.hashing print the hashes of files in place of their certificates
- * @param options.root put in front of every path; for tests
+ * Defines the shell function `list`, whose output `credentialFacts` and `hashedFiles` parse.
+ * @param options.hashing whether to print the hashes of files instead of their certificates
+ * @param options.root a prefix for all paths, used by tests
  */
 export const listingShell = (table: readonly Credential[], options: { hashing: boolean; root: string }): string =>
   [

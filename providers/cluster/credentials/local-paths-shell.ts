@@ -1,17 +1,17 @@
-/** Shell functions that decide from the mount table whether a path is local, before anything touches the path. */
+/** Shell functions that use the mount table to decide whether a path is local, before the path is accessed. */
 import { sh } from "../../formats/text/quote.ts";
 
-/** Every other type may be shared with other hosts, may hang, or may be mounted on demand. */
+/** Any other file system type may be shared with other hosts, may hang, or may be mounted on demand. */
 const localFileSystems = "ext2 ext3 ext4 xfs btrfs zfs f2fs jfs reiserfs vfat tmpfs ramfs rootfs overlay".split(" ");
 
 /**
- * Enters the root folder, so that a path is used as `.$path`. Lists are split at newlines only, and globs are off.
- * Exits if the mount table cannot be read. Of several mounts on one folder, the last counts.
+ * Changes to the root folder, so paths must be written as `.$path`. Turns off globbing, and splits words at newlines
+ * only. Exits if the mount table cannot be read. If a folder has several mounts, the last one is used.
  *
- * `resolve PATH` follows the path name by name, and sets $real. Its status is 1 if nothing is there, and 2 if the path
- * leads to a file system that is not local. It sets $linked if the file itself is a link, or if a link on the way
- * belongs to another user. A folder's path must end in `/.`.
- * @param root put in front of every path; for tests
+ * `resolve PATH` resolves the path one component at a time, and sets $real. It returns 1 if the path does not exist,
+ * and 2 if it is on a non-local file system. It sets $linked if the file itself is a link, or if the path passes
+ * through a link that another user owns. A folder's path must end in `/.`.
+ * @param root a prefix for all paths, used by tests
  */
 export const localPathsShell = (root: string): string => String.raw`${sh`root=${root}; cd ${`${root}/`} || exit 1`}
 nl='

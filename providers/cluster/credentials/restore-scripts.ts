@@ -1,13 +1,10 @@
-/** The scripts with which a return finds missing credentials, and puts kubeconfigs back into home folders. */
+/** Scripts for restoring a master: they find missing credentials, and restore kubeconfigs to home folders. */
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { homesShell, localPathsShell } from "./local-paths-shell.ts";
 
-/**
- * Reads a path per line, and prints the number of each that is missing from a local file system.
- * @param root in front of every path, for tests
- */
+/** Reads one path per line, and prints the index of each missing local file. Tests use `root` as a path prefix. */
 export const missingFilesScript = (root = ""): string =>
   withFramedOutput(`list() {
 ${localPathsShell(root)}
@@ -19,15 +16,15 @@ done
 echo end; }
 part chosen list`);
 
-/** The items whose numbers a script of this file printed; undefined if its answer was cut off. */
+/** Returns the items whose indexes the script printed, or undefined if the output is truncated. */
 export function parseChosen<T>(stdout: string, items: readonly T[]): T[] | undefined {
   const lines = new Set(partUtf8(parseFramedOutput(stdout).get("chosen")).split("\n"));
   return lines.has("end") ? items.filter((_item, n) => lines.has(String(n))) : undefined;
 }
 
 /**
- * `find_home FOLDER UID NAME` sets $home, without links, if a kubeconfig may be put there. The folder must be local and
- * still the home of the file's owner, or the file would go to whoever has that uid now.
+ * `find_home FOLDER UID NAME` sets $home to the resolved folder, if a kubeconfig may be restored there. The folder must
+ * be local and still be the home of that uid. Otherwise a different user who now has the uid would get the file.
  */
 const findHomeShell = String.raw`${homesShell}
 find_home() { resolve "$1/." && [ -z "$linked" ] && [ -d ".$real" ] || return 1
@@ -45,7 +42,7 @@ const nameOf = ({ path }: ArchiveEntry): string => path.slice(path.lastIndexOf("
 const findHome = (entry: ArchiveEntry): string =>
   sh`find_home ${`/${entry.path.split("/").slice(0, -2).join("/")}`} ${entry.uid} ${nameOf(entry)}`;
 
-/** Prints the number of each kubeconfig that can be put back. */
+/** Prints the index of each kubeconfig that can be restored. */
 export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): string =>
   withFramedOutput(`list() {
 ${localPathsShell(root)}
@@ -55,9 +52,9 @@ echo end; }
 part chosen list`);
 
 /**
- * Writes standard input to a kubeconfig, and prints `restored`, or `skipped` if its place is not usable. The user can
- * swap any name in the home folder for a link at any time. So each folder is entered and then checked, and the file is
- * prepared in a folder that only root can change.
+ * Writes stdin to a kubeconfig and prints `restored`, or prints `skipped` if the home folder is not usable. The user
+ * can replace any path in the home folder with a link at any time. The script therefore enters each folder before it
+ * checks it, and prepares the file in a folder that only root can change.
  */
 export const putBackInHomeScript = (entry: ArchiveEntry, root = ""): string => String.raw`${localPathsShell(root)}
 ${findHomeShell}

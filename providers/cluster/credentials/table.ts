@@ -1,7 +1,7 @@
-/** The credentials that stay on a retired master. A test compares this table with docs/rotate.md. */
+/** The credentials that remain on a retired master. A test compares this table with docs/rotate.md. */
 import { masterPaths, signerFolders } from "../paths.ts";
 
-/** What makes a credential worthless; the headings of docs/rotate.md. */
+/** What must be rotated to invalidate a credential. The values are the headings of docs/rotate.md. */
 export type Rotation =
   | "OpenShift's CA"
   | "The masters' certificates"
@@ -14,33 +14,33 @@ export type Rotation =
   | "All of it";
 
 export interface Credential {
-  /** One phrase for people: whose it is and what it opens. */
+  /** A short description for the user: who the credential belongs to, and what it gives access to. */
   readonly what: string;
   readonly rotation: Rotation;
   /**
-   * Files, absolute or below `~`, which is every home folder. The last name may have `*`, which also matches a leading
-   * dot. The first entry of the table that a file fits counts.
+   * File paths, either absolute or starting with `~`, which means every home folder. The file name may contain `*`,
+   * which also matches a leading dot. A file belongs to the first table entry that matches it.
    */
   readonly files?: readonly string[];
-  /** Folders, counted as a whole. The last name may have `*`. */
+  /** Folders that are each reported as one item. The last path component may contain `*`. */
   readonly folders?: readonly string[];
-  /** Folders that are searched for files with the `content`. */
+  /** Folders that are searched for files that match `content`. */
   readonly searched?: readonly string[];
-  /** What a file must hold to count. A `secret` is a cloud key or a password in an environment file. */
+  /** What a file must contain to be reported. A `secret` is a cloud key or a password in an environment file. */
   readonly content?: "secret" | "kubeconfig" | "key";
-  /** Kept on purpose for a while: destroyed last, and only when nobody needs the way back. */
+  /** The data is needed to undo the retirement, so it is destroyed last, when no restore is needed any more. */
   readonly lastUndo?: true;
-  /** Why only a person can decide to destroy it. */
+  /** The reason why the administrator must decide whether to destroy it. */
   readonly review?: string;
 }
 
-/** `destroy`: it can be shredded. `review`: a person decides. `wipe`: it goes when the host's disks are wiped. */
+/** `destroy` items can be shredded, `review` items need a decision, and `wipe` items stay until the disks are wiped. */
 export type CredentialHandling = "destroy" | "review" | "wipe";
 
 const clusterFolders = ["/etc/origin", masterPaths.etcdFolder];
 const workFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 
-/** Kubernetes 1.11 cannot revoke client certificates: the API accepts whatever its CA signed, until it expires. */
+/** Kubernetes 1.11 cannot revoke client certificates: the API accepts any that its CA signed until they expire. */
 export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
   {
     what: "cluster administrator, may do everything",
@@ -223,13 +223,13 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
 ];
 
-/** As what a host leaves. Of a `staying master` only the member does, and it keeps its credentials. */
+/** The role that a host is retired from. A `staying master` leaves only etcd, and keeps its credentials. */
 export type RetiredAs = "master" | "etcd" | "node" | "staying master";
 
-/** What only a master or a member of etcd has. */
+/** Paths that exist only on a master or an etcd member. */
 const controlPlanePaths = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
-/** Of a host of etcd, only etcd's files and the backups count: the others belong to what it is besides. */
+/** For an etcd host, only etcd's files and the backups are listed. Its other files belong to its other roles. */
 export function credentialsOf(host: string, backupDirectory: string, as: RetiredAs = "master"): readonly Credential[] {
   if (as === "staying master") return [];
   const table = credentialTable(host, backupDirectory);
@@ -247,13 +247,13 @@ export function credentialsOf(host: string, backupDirectory: string, as: Retired
     .filter(({ files, folders, searched }) => files.length + folders.length + searched.length > 0);
 }
 
-/** What `credentials: destroy` may destroy: neither the last way back, nor what a person must decide on. */
+/** What `credentials: destroy` may destroy: everything except backups, etcd's data and items that need a review. */
 export const destroyableCredentials = (host: string, backupDirectory: string, as?: RetiredAs): readonly Credential[] =>
   credentialsOf(host, backupDirectory, as).filter(
     (credential) => credential.lastUndo !== true && credential.review === undefined,
   );
 
-/** How to make copied credentials worthless, in short; docs/rotate.md has the details. */
+/** Short instructions for invalidating credentials that may have been copied. docs/rotate.md has the details. */
 export const rotationAdvice: Readonly<Record<Rotation, string>> = {
   "OpenShift's CA":
     "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",

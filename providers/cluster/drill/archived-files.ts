@@ -1,16 +1,15 @@
-/** The small files of an archive, read by their absolute paths as on the host: links are followed within it. */
+/** Reads the small files of an archive by absolute path, following links inside the archive as the host would. */
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 
 export interface ArchivedFiles {
   readonly host: string;
-  /** Undefined for a file that the archive lacks, or that was not kept. */
+  /** Returns undefined if the file is not in the archive, or was not loaded into memory. */
   readonly read: (path: string) => string | undefined;
 }
 
-/** Links that are followed for one path. */
 const mostLinks = 20;
 
-/** @param texts by the paths of the entries */
+/** @param texts the file contents, keyed by entry path */
 export function archivedFilesOf(
   host: string,
   entries: readonly ArchiveEntry[],

@@ -1,4 +1,4 @@
-/** What is run in the closed room, in this order. Each script that starts a program ends when that answers or is dead. */
+/** The scripts that run in the restore drill's sandbox, in the order in which they are used. */
 import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -6,7 +6,7 @@ import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 import type { DrillProgram } from "./programs.ts";
 import { lentPaths } from "./sandbox-script.ts";
 
-/** Folders that the room has of this machine. They stay packed, as do the pods' volumes in archives before 0.13.0. */
+/** Local folders that are mounted in the sandbox. They are not extracted, nor are pod volumes (archived before 0.13.0). */
 const lentFolders = lentPaths.map((path) => path.slice(1));
 
 export const isUnpackedForBoot = (path: string): boolean =>
@@ -24,21 +24,21 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
 /** Fails if the program cannot run on this machine. */
 export const programTrialScript = (name: DrillProgram): string => withPrograms(versionCommands[name]);
 
-/** Unpacks the archive that comes on descriptor 4. @param replaces a folder that is removed first */
+/** Extracts the archive from file descriptor 4. @param replaces folders to remove first */
 export const unpackScript = (bytes: number, compressed: boolean, replaces: readonly string[] = []): string =>
   sh`rm -rf -- ${replaces}
 head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${lentFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
 # their owner is not root here
 find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
 
-/** Names are looked up in this /etc/hosts alone; the API's own name server reads resolv.conf when it starts. */
+/** Makes /etc/hosts the only source of host names. resolv.conf is written because the API's DNS server reads it. */
 export const namesScript = (hosts: string): string => sh`cd /etc && rm -f hosts nsswitch.conf passwd resolv.conf &&
 printf %s ${hosts} >hosts && echo 'hosts: files' >nsswitch.conf && echo 'nameserver 127.0.0.1' >resolv.conf &&
 echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
 
 const dataFolder = "/drill/etcd";
 
-/** The member's own settings, for a new cluster of one. */
+/** Returns the member's settings, changed to start a new single-member cluster. */
 function settingsAlone({ settings }: MemberBoot): Record<string, string> {
   const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
   return {
@@ -51,7 +51,7 @@ function settingsAlone({ settings }: MemberBoot): Record<string, string> {
   };
 }
 
-/** Restores the snapshot that comes on descriptor 4. */
+/** Restores the snapshot that is read from file descriptor 4. */
 export function snapshotRestoreScript(member: MemberBoot, bytes: number): string {
   const {
     ETCD_NAME: name = "",
@@ -63,12 +63,12 @@ ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${dataFolde
 rm /drill/snapshot.db`);
 }
 
-/** Exit statuses of a script that starts a program. */
+/** The exit codes of a start script: the program exited (`ended`), or did not respond in time (`late`). */
 export const startExitCodes = { ended: 3, late: 4 } as const;
 
 /**
- * Prints the answer to `question`; or else the end of the program's log, and after a time-out what the question got last.
- * @param pause seconds between two questions
+ * Starts a program, runs `check` every `pause` seconds until it succeeds, and prints its output. On failure, prints the
+ * end of the program's log instead, and after a timeout also the last error from `check`.
  */
 const startedUntil = (name: string, start: string, question: string, seconds: number, pause: number): string =>
   withPrograms(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
@@ -80,11 +80,11 @@ until ${question} >/drill/answer 2>/drill/asked; do
 done
 cat /drill/answer`);
 
-/** etcdctl with the certificate that the API shows to etcd. */
+/** Builds an etcdctl command that uses the API server's client certificate. */
 const etcdctlAsApi = ({ etcd }: MasterBoot, url: string): string =>
   sh`ETCDCTL_API=3 etcdctl --cacert ${etcd.ca} --cert ${etcd.certFile} --key ${etcd.keyFile} --endpoints ${url} --dial-timeout 2s --command-timeout 60s`;
 
-/** Prints the revision and the number of Kubernetes' keys, as `parseCount` reads them. */
+/** Starts etcd, and prints its revision and the number of Kubernetes keys, for `parseCount`. */
 export const etcdStartScript = (master: MasterBoot, member: MemberBoot, url: string, seconds: number): string =>
   startedUntil(
     "etcd",
@@ -94,7 +94,7 @@ export const etcdStartScript = (master: MasterBoot, member: MemberBoot, url: str
     0.2,
   );
 
-/** Prints the ConfigMap in which the APIs publish their authorities. The booted API will write it anew. */
+/** Prints the ConfigMap in which the API servers publish their CAs. The API overwrites it when it starts. */
 export const publishedAuthoritiesScript = (master: MasterBoot, url: string): string =>
   withPrograms(
     `${etcdctlAsApi(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
@@ -108,5 +108,5 @@ exec /programs/openshift start master api --config=${masterPaths.masterConfig} -
   return startedUntil("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
 }
 
-/** Prints KiB to be added up: each process at its greatest, less the room's files that it maps; and those files. */
+/** Prints numbers in KiB that add up to the memory used: peak RSS of each process, minus mapped files, plus all files. */
 export const memoryUsedScript = String.raw`cat /proc/[0-9]*/status 2>/dev/null | sed -n 's/^VmHWM://p; s/^RssShmem:[^0-9]*/-/p'; df -k --output=used / | tail -n 1`;

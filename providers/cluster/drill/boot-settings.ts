@@ -1,4 +1,4 @@
-/** What a master's API and a member of etcd need around them to start, read from their own archived configuration. */
+/** Reads from archived configuration what an API server and an etcd member need to start in the sandbox. */
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
 import { certificatesOfFile } from "../master/certificates.ts";
@@ -10,12 +10,12 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 
-/** Paths are absolute. */
+/** The settings for starting a master's API. All paths are absolute. */
 export interface MasterBoot {
   readonly files: ArchivedFiles;
-  /** The URL at which the API asks itself. */
+  /** The URL that the API server uses to connect to itself. */
   readonly server: string;
-  /** Its own IP addresses, as far as the configuration names them. */
+  /** The master's IP addresses that appear in its configuration. */
   readonly addresses: readonly string[];
   readonly serving: { readonly certFile: string; readonly keyFile: string; readonly clientCA: string };
   readonly etcd: {
@@ -24,9 +24,9 @@ export interface MasterBoot {
     readonly certFile: string;
     readonly keyFile: string;
   };
-  /** Of Kubernetes' keys in etcd: `/kubernetes.io/`. */
+  /** The prefix of Kubernetes keys in etcd, such as `/kubernetes.io/`. */
   readonly prefix: string;
-  /** PEM texts that admin.kubeconfig holds; empty where it has none. */
+  /** The CA and the client certificate from admin.kubeconfig, as PEM. Empty if missing. */
   readonly admin: { readonly authority: string; readonly certificate: string };
 }
 
@@ -86,7 +86,7 @@ function requiredText(files: ArchivedFiles, path: string): string {
   return text;
 }
 
-/** The messages have no value of the file: it holds secrets. */
+/** Error messages never quote a value from the file, because it contains secrets. */
 function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): T {
   const text = requiredText(files, path);
   let value: unknown;
@@ -114,11 +114,11 @@ function currentContextOf(files: ArchivedFiles, path: string): { server: string 
 
 const hostOfUrl = (text: string | null | undefined): string => hostAndPort(text ?? "")?.host ?? "";
 
-/** An address that an interface has to have: neither "any" nor one of the loopback's own. */
+/** Checks whether an address must be assigned to an interface, which excludes wildcard and loopback addresses. */
 const isOwnAddress = (host: string): boolean =>
   isIpLiteral(host) && isAddress(host) && !/^(?:0\.0\.0\.0|127\..*|(?:0:){7}[01])$/.test(host);
 
-/** @throws Refusal that names the file and the key */
+/** @throws Refusal that reports the unusable file and key */
 export function masterBootOf(files: ArchivedFiles): MasterBoot {
   const config = readYaml(files, masterPaths.masterConfig, masterConfigSchema);
   const { server } = currentContextOf(files, config.masterClients.openshiftLoopbackKubeConfig);
@@ -135,7 +135,7 @@ export function masterBootOf(files: ArchivedFiles): MasterBoot {
   };
 }
 
-/** @throws Refusal that names the file and the key */
+/** @throws Refusal that reports the unusable file and key */
 export function memberBootOf(files: ArchivedFiles, reader: ConfReader): MemberBoot {
   const conf = requiredText(files, masterPaths.etcdConf);
   const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
@@ -153,7 +153,7 @@ const hostsInSettings = ({ settings }: MemberBoot, keys: RegExp): string[] =>
 
 const ownUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
 
-/** The URL by which the master asks this member: one with a name or address that its settings or its certificate have. */
+/** Finds the master's etcd URL for this member, by matching its host against the member's settings or certificate. */
 export function urlOfMember(master: MasterBoot, member: MemberBoot): string | undefined {
   const own = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, ownUrlKeys)];
   const [certificate] = certificatesOfFile(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
@@ -164,10 +164,10 @@ export function urlOfMember(master: MasterBoot, member: MemberBoot): string | un
   );
 }
 
-/** Reserved, and without a route in the room: the other members are down, as they are when a restore begins. */
+/** A reserved address with no route in the sandbox, so the other members appear down, as in a real restore. */
 const nowhere = "240.0.0.1";
 
-/** The addresses of the room, and its /etc/hosts. @param memberUrl as `urlOfMember` gave it */
+/** Returns the sandbox's IP addresses and its /etc/hosts. @param memberUrl the result of `urlOfMember` */
 export function networkOfBoot(
   master: MasterBoot,
   member: MemberBoot,
@@ -176,7 +176,7 @@ export function networkOfBoot(
   const ofMember = [hostOfUrl(memberUrl), ...hostsInSettings(member, ownUrlKeys)];
   const memberAddress = [...hostsInSettings(member, /^ETCD_LISTEN_CLIENT_URLS$/), ...ofMember].find(isOwnAddress);
   const masterAddress = master.addresses[0];
-  // a later entry replaces an earlier one of its name
+  // A later entry replaces an earlier one with the same name.
   const byName = new Map([
     ...master.etcd.urls.map((other) => [hostOfUrl(other), nowhere] as const),
     [hostOfUrl(master.server), masterAddress ?? "127.0.0.1"],

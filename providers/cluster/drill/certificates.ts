@@ -1,4 +1,4 @@
-/** Whether the certificates and keys of a set of backups belong together, and to its snapshot. */
+/** Checks that the certificates and keys in a backup set match each other and the set's etcd snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
 import { certificatesOfFile } from "../master/certificates.ts";
 import { masterPaths } from "../paths.ts";
@@ -7,13 +7,12 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 
-/** A file of certificates; `all` is undefined where it was not read: the boot itself then tells. */
+/** A certificate file. `all` is undefined if the file was not read; any problem then shows when the API starts. */
 interface CertificateFile {
   readonly place: string;
   readonly all: readonly X509Certificate[] | undefined;
 }
 
-/** Certificates of one file that are looked at. */
 const mostInBundle = 500;
 
 const placed = (host: string, path: string, text: string | undefined): CertificateFile => ({
@@ -22,12 +21,12 @@ const placed = (host: string, path: string, text: string | undefined): Certifica
 });
 const fileIn = (files: ArchivedFiles, path = ""): CertificateFile => placed(files.host, path, files.read(path));
 
-/** `openshift-signer@1543`. */
+/** Extracts the common name, such as `openshift-signer@1543`. */
 const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
 
 const remedy = "mend it on that host, and take a fresh backup";
 
-/** @param now milliseconds since the epoch @throws Refusal that names both files, or the certificate that has ended */
+/** @param now milliseconds since the epoch @throws Refusal if two files do not match, or a certificate has expired */
 export function requireAuthorities(master: MasterBoot, { files, settings }: MemberBoot, now: number): void {
   const own = master.files;
   const inKubeconfig = (text: string): CertificateFile =>
@@ -46,7 +45,7 @@ function requireSigned(file: CertificateFile, trusted: CertificateFile, now: num
   const [leaf] = file.all;
   if (leaf === undefined || empty !== undefined)
     throw new Refusal("backup-authority", `${(empty ?? file).place} holds no certificate: ${remedy}`);
-  // the certificates behind the first may be those of authorities in between
+  // The certificates after the first may be intermediate CAs.
   const chain = file.all.slice(0, 10);
   const gap = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
   const signers = trusted.all.filter((authority) =>
@@ -88,9 +87,9 @@ function isKeyOf(certificate: X509Certificate, key: string): boolean {
 }
 
 /**
- * Every API publishes the authorities that it trusts, so a snapshot names those of its cluster.
- * @param published that value in the restored etcd; it shows no certificate where ConfigMaps are encrypted
- * @throws Refusal when the master's archive has none of them
+ * Checks that the snapshot is from the master's cluster, by comparing the CAs that the API servers published in etcd.
+ * @param published the ConfigMap from the restored etcd; it has no readable certificate if ConfigMaps are encrypted
+ * @throws Refusal if the master's archive has none of those CAs
  */
 export function requireSnapshotOf(master: MasterBoot, published: string, snapshot: string): void {
   const theirs = certificatesOfFile(published);

@@ -1,4 +1,4 @@
-/** How many objects of each kind an API serves. The booted copy and the living cluster are asked the same way. */
+/** Counts the API objects of each kind. The same script queries the restored copy and the live cluster. */
 import { clusterShell } from "../api/oc-environment.ts";
 import { partLines, partWord } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
@@ -6,7 +6,7 @@ import { lastWordsIn } from "../master/crash-log.ts";
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 
-/** As people call them → as `oc` is asked. */
+/** Maps each display name to the resource name for `oc get`. */
 const countedKinds = {
   Nodes: "nodes",
   projects: "namespaces",
@@ -28,13 +28,10 @@ const countedKinds = {
   users: "users.user.openshift.io",
 } as const;
 
-/** Seconds for all kinds together. */
+/** The timeout for counting all kinds. */
 export const countingSeconds = 900;
 
-/**
- * Lists each kind in portions and prints the number of rows; no object's content leaves the API.
- * @param server in place of the one that admin.kubeconfig names
- */
+/** Prints only the number of objects of each kind. @param server overrides the server in admin.kubeconfig */
 export const objectsProbe = (server?: string): string =>
   withFramedOutput(`${clusterShell}
 get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]}`} --request-timeout=60s get "$@"; }
@@ -44,11 +41,11 @@ value cluster "$uid"
 for kind in ${Object.values(countedKinds).join(" ")}; do part "$kind" rows "$kind"; done`);
 
 export interface CountedObjects {
-  /** The uid of the namespace kube-system, which a cluster keeps for life. */
+  /** The UID of the kube-system namespace, which identifies the cluster because it never changes. */
   readonly cluster: string;
-  /** By kind; without those that this API does not serve. */
+  /** The number of objects of each kind. Kinds that the API does not serve are omitted. */
   readonly counts: Readonly<Record<string, number>>;
-  /** By kind: why it could not be read. */
+  /** The error for each kind that could not be listed. */
   readonly unread: Readonly<Record<string, string>>;
 }
 
@@ -68,7 +65,7 @@ export function parseObjects(stdout: string): CountedObjects | Unreachable {
   return { cluster, counts, unread };
 }
 
-/** What the booted API cannot read, in words: it failed, or the cluster serves that kind today and the copy does not. */
+/** Describes each kind that the restored API failed to list, or that only the live cluster serves. */
 export const unreadKinds = (booted: CountedObjects, today: CountedObjects | undefined): string[] =>
   Object.keys(countedKinds).flatMap((kind) => {
     const isMissing = !(kind in booted.counts) && today !== undefined && kind in today.counts;

@@ -1,4 +1,4 @@
-/** The cluster's own programs, and where a host has them. */
+/** Finds and copies the cluster's own binaries, which the restore drill runs. */
 import { apiPortShell } from "../host/probe.ts";
 import { etcdUnit } from "../paths.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -8,15 +8,15 @@ export const drillPrograms = { openshift: "master", oc: "master", etcd: "etcd", 
 export type DrillProgram = keyof typeof drillPrograms;
 export const drillProgramNames = Object.keys(drillPrograms) as readonly DrillProgram[];
 
-/** Below `backup.archive`; no host can have this name. */
+/** The folder for copied binaries in `backup.archive`. The name cannot collide with a host name. */
 export const keptProgramsFolder = "_programs";
 
-/** Bytes of one program; 3.11's largest has about a third of it. */
+/** The size limit in bytes. The largest binary of OpenShift 3.11 is about a third of this size. */
 const largestProgram = 2 ** 30;
 
 /**
- * Sets $path. `oc` is the host's, and so are the programs of an etcd that is a service. The others are looked for as the
- * process that listens on the port sees its files: in its image, whichever runtime holds that.
+ * Returns shell code that sets $path. `oc`, and the binaries of an etcd that runs as a service, are on the host itself.
+ * The others are found through /proc of the process that listens on the port, which works with any container runtime.
  */
 function findProgram(name: DrillProgram): string {
   const fail = (why: string): string => `{ echo "${why}" >&2; exit 1; }`;
@@ -37,13 +37,12 @@ fi
 [ -n "$path" ] || ${fail(`what listens on port $port has no file ${name} on its PATH`)}`;
 }
 
-/** Prints its size and hash, for `parseSizeAndHash`. */
+/** Prints the binary's size and hash, for `parseSizeAndHash`. */
 export const programProbe = (name: DrillProgram): string =>
   `${findProgram(name)}\necho "bytes $(stat -Lc %s "$path")"; echo "sha256 $(sha256sum <"$path" | cut -c 1-64)"`;
 
 export const programCopyScript = (name: DrillProgram): string => `${findProgram(name)}\ncat -- "$path"`;
 
-/** @throws Refusal for a size that no program has */
 export function requireProgramSize(name: DrillProgram, bytes: number): void {
   if (bytes > largestProgram)
     throw new Refusal("answer-not-understood", `its ${name} has ${bytes} bytes, more than 1 GiB`);

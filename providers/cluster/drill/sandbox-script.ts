@@ -1,37 +1,37 @@
 /**
- * The closed room of a drill: namespaces of users, mounts, network, processes and IPC, with a root of its own in memory.
- * It has this machine's programs to read, and no other file of it. What runs in it came from a master and is not trusted, so
- * it runs without any capability. The room ends, with all files and processes, when its standard input does.
+ * The sandbox of a restore drill: user, mount, network, PID and IPC namespaces with an in-memory root file system. Of
+ * the local files, it can read only programs and libraries. Code from a master is not trusted, so it runs without
+ * capabilities. The sandbox, with all its files and processes, is destroyed when its stdin is closed.
  */
 import { sh } from "../../formats/text/quote.ts";
 
-/** The options of `unshare` that make the namespaces. */
+/** The options for `unshare`. */
 export const sandboxNamespaces = ["--user", "--map-root-user", "--mount", "--net", "--ipc", "--pid", "--fork"] as const;
 
-/** Programs of this machine that the room is built with, or that are used in it. */
+/** The local programs that are needed to build the sandbox, or that run inside it. */
 export const sandboxTools = ["unshare", "mount", "umount", "pivot_root", "ip", "tar", "gzip", "bash"] as const;
 
 export const sandboxPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** What the room may read of this machine: programs and libraries. */
+/** The local folders that the sandbox may read: programs and libraries. */
 export const lentPaths: readonly string[] = [
   ...["bin", "sbin", "lib", "lib64"].flatMap((name) => [`/${name}`, `/usr/${name}`]),
   ...["/usr/libexec", "/usr/share", "/etc/alternatives"],
 ];
 
 export interface SandboxLayout {
-  /** What its files may take at most. */
+  /** The size limit of the sandbox's file system. */
   readonly bytes: number;
   /** IP addresses of its loopback interface. */
   readonly addresses: readonly string[];
-  /** A name below /programs → the file of this machine that is seen there. */
+  /** Maps each name in /programs to the local file that is mounted there. */
   readonly programs: Readonly<Record<string, string>>;
 }
 
-/** Bytes of a command's output that are passed on: its end. */
+/** Only this many bytes from the end of a command's output are returned. */
 export const mostSandboxOutput = 65_536;
 
-/** Each line on descriptor 3 is a script in base64; each answer is a line: its exit status, and its output in base64. */
+/** Reads one base64 script per line from descriptor 3, runs it, and prints its exit status and base64 output. */
 const serveCommands = String.raw`{ echo 0; while IFS= read -r line; do
   ( eval "$(printf %s "$line" | base64 -d)" ) </dev/null >/drill/output 2>&1; code=$?
   printf '%s %s\n' "$code" "$(tail -c ${mostSandboxOutput} /drill/output | base64 -w0)"; rm -f /drill/output
@@ -39,8 +39,8 @@ done; } <&3 3<&- 2>/dev/null &
 exec cat >/dev/null 2>&1`;
 
 /**
- * Builds the room and serves commands. The new root is mounted over /sys, which every machine has and nothing is taken
- * from: so no folder is made on this machine.
+ * Builds the sandbox and runs commands in it. The new root is mounted over /sys, which exists on every machine and is
+ * not needed in the sandbox, so no local folder has to be created.
  */
 export function sandboxScript({ bytes, addresses, programs }: SandboxLayout): string {
   return [
@@ -63,7 +63,7 @@ printf '%s\\n' "$mounts" | while IFS= read -r path; do mount -o remount,bind,ro 
   ].join("\n");
 }
 
-/** Run in the room before anything else: prints what is not closed, one line each. */
+/** Runs first in the sandbox, and prints one line for each gap in its isolation. */
 export const opennessProbe = String.raw`links=$(ip -o link show up) && routes=$(ip -o route show table all) || echo "its network cannot be listed"
 printf '%s\n' "$links" | grep -v '^[0-9]*: lo: '
 printf '%s\n' "$routes" | grep -v ' dev lo '

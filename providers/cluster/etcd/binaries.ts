@@ -1,27 +1,25 @@
-/** Which etcd of a machine may rehearse the restore of a cluster's snapshot. */
+/** Finds the etcd binaries on a machine, and selects a version that can test-restore the cluster's snapshot. */
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** A program that was found on the machine. */
 export interface EtcdBinary {
   readonly program: "etcd" | "etcdctl" | "etcdutl";
-  /** `3.4.23`; empty when it says none. */
+  /** A version such as `3.4.23`. Empty if the program reports none. */
   readonly version: string;
-  /** Absolute. */
   readonly path: string;
 }
 
-/** What a rehearsal runs. */
+/** The binaries that a test restore runs. */
 export interface RehearsalPrograms {
   readonly version: string;
   readonly etcd: string;
   readonly etcdctl: string;
-  /** The program with `snapshot restore`: etcdctl until 3.5, etcdutl from 3.6 on. */
+  /** The program that has `snapshot restore`: etcdctl up to 3.5, and etcdutl from 3.6. */
   readonly restorer: string;
 }
 
 /**
- * Looks on PATH, then where etcd is put by hand. Each program is asked with a clean environment, and for ten seconds at
- * most. Prints `program version path`, one a line, the first found first.
+ * Searches PATH, then the usual folders of a manual install, and prints `program version path` for each binary in that
+ * order. Each binary runs with a clean environment and a timeout of ten seconds.
  */
 export const etcdBinariesScript = String.raw`set -u; PATH=$PATH:/usr/sbin:/sbin
 version() { sed -n 's/^[A-Za-z ]*[Vv]ersion: *\([0-9][0-9A-Za-z.+-]*\).*/\1/p' | head -n 1; }
@@ -34,7 +32,7 @@ done ;; esac; done; }
 IFS=:; set -f; set -- $PATH; set +f; unset IFS
 look "$@" /usr/local/bin /usr/bin /opt/etcd /opt/etcd/bin /opt/etcd-*`;
 
-/** Reads the output of `etcdBinariesScript`; malformed lines and unprintable paths are ignored. */
+/** Parses the output of `etcdBinariesScript`. Malformed lines and unprintable paths are ignored. */
 export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
   return stdout.split("\n").flatMap((line) => {
     const [, program, version = "", path = ""] = /^(etcd|etcdctl|etcdutl) (\S{1,40}) (\/[ -~]+)$/.exec(line) ?? [];
@@ -44,12 +42,12 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
 }
 
 /**
- * The cluster's minor release, or else the next later one of the same major, with an etcdctl of its own minor release
- * (and an etcdutl, where etcdctl restores no more).
- * @param cluster version of the cluster's etcd, `3.2.32`
- * @param at the machine's name for messages: `this machine`, `admin.example.com`
- * @returns what to run, or `why` there is nothing to run, with what to do
- * @throws Refusal when the cluster's version is none
+ * Selects an etcd of the cluster's minor version, or else the nearest later one of the same major version. It needs an
+ * etcdctl of the same minor version, and from 3.6 also an etcdutl.
+ * @param cluster the version of the cluster's etcd, such as `3.2.32`
+ * @param machine the machine's name, for messages
+ * @returns the binaries, or `why` with the problem and its fix
+ * @throws Refusal if `cluster` is not a valid version
  */
 export function chooseEtcd(
   binaries: readonly EtcdBinary[],
@@ -95,7 +93,7 @@ function programsBeside(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): Rehe
 const sameMinor = (a: string, b: string): boolean => releaseOf(a)?.text === releaseOf(b)?.text;
 const minorNumber = (version: string): number => releaseOf(version)?.minor ?? -1;
 
-/** Major and minor of `3.4.23`, `3.6.0-rc.1`; undefined for what is no such version. */
+/** Parses a version such as `3.4.23` or `3.6.0-rc.1`. Returns undefined if it is not valid. */
 function releaseOf(version: string): { major: number; minor: number; text: string } | undefined {
   const [, major, minor] = /^(\d{1,4})\.(\d{1,4})\.\d{1,6}(?:[-+][0-9A-Za-z.+-]*)?$/.exec(version) ?? [];
   return major === undefined || minor === undefined

@@ -1,36 +1,35 @@
-/** A command line of etcdctl for a master, wherever it is installed there. */
+/** Builds etcdctl command lines for a master, whether etcdctl is on the host or only in the etcd container. */
 import { quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { masterPaths } from "../paths.ts";
 
-/** On the host itself, in the etcd container through the vendor's `master-exec`, or there through the API. */
+/** How etcdctl is run: on the host, in the etcd container through `master-exec`, or there through `oc exec`. */
 export type EtcdctlVia = "host" | "master-exec" | "oc-exec";
 
 export interface EtcdctlTarget {
-  /** `https://ip:2379`, several joined by commas; absent for a command that asks no member. */
+  /** Comma-separated URLs such as `https://ip:2379`. Undefined for a command that contacts no member. */
   readonly endpoint?: string | undefined;
   /** Name of the etcd pod; needed for `oc-exec` only. */
   readonly pod?: string | undefined;
 }
 
-/** etcdctl's options for the member's own certificates; v2 and v3 name the same three files differently. */
+/** Returns etcdctl's options for the member's certificates. The v2 and v3 APIs use different option names. */
 export const certificateOptions = (api: 2 | 3): string[] => {
   const [cert, key, ca] = api === 3 ? ["--cert", "--key", "--cacert"] : ["--cert-file", "--key-file", "--ca-file"];
   return [cert, "/etc/etcd/peer.crt", key, "/etc/etcd/peer.key", ca, masterPaths.etcdCa];
 };
 
-/** oc writes a cache below HOME; with HOME in /proc it writes nothing. */
+/** oc writes a cache under HOME. Pointing HOME at /proc prevents that. */
 export const adminEnvironment = `KUBECONFIG=${masterPaths.adminKubeconfig} HOME=/proc/self`;
 
-/** The etcd pod of a node: a static pod is shown under its manifest's name and the node's. */
+/** A static pod is named after its manifest and its node. */
 export const etcdPodName = (hostname: string): string => `master-etcd-${hostname.toLowerCase()}`;
 
 /**
- * One command line for a POSIX shell, every word quoted. The exit status of `master-exec` means nothing (0 when the pod
- * is not there): require the expected output.
- * @param args the subcommand and its own options; paths as the container sees them (it shares /etc/etcd and
- *   /var/lib/etcd)
- * @throws Refusal when `oc-exec` has no pod, and as `quote` does
+ * Builds a quoted command line. `master-exec` exits with 0 even if the pod is missing, so callers must check the
+ * output.
+ * @param args the subcommand and its options, with paths inside the container (it mounts /etc/etcd and /var/lib/etcd)
+ * @throws Refusal if `oc-exec` has no valid pod name, or if `quote` rejects an argument
  */
 export function etcdctlCommand(
   via: EtcdctlVia,
@@ -47,7 +46,7 @@ export function etcdctlCommand(
     case "master-exec":
       return `/usr/local/bin/master-exec etcd etcd env ${command}`;
     case "oc-exec":
-      // A word that begins with a dash would be an option of oc.
+      // oc would treat a name that begins with a dash as an option.
       if (!/^[a-z0-9][a-z0-9.-]*$/.test(place.pod ?? ""))
         throw new Refusal(
           "command-unsafe",

@@ -1,4 +1,4 @@
-/** Asks all members of etcd at the same moment for their revision and data hash, at declared addresses only. */
+/** Queries all etcd members in parallel for their revision and data hash, using only their declared addresses. */
 import { groupBy } from "../../formats/collections.ts";
 import {
   type EndpointHash,
@@ -16,13 +16,13 @@ import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "
 import { largestLag } from "./quorum.ts";
 import { etcdShell, memberCertificates } from "./shell.ts";
 
-/** A member that is asked: its id in hex, and the client URL of the declared address. */
+/** A member to query: its hexadecimal id, and the client URL at its declared address. */
 export interface MemberAddress {
   readonly id: string;
   readonly url: string;
 }
 
-/** A member's answer; `seen` says why there is none. Hash `none`: this etcd, or its etcdctl, cannot give one. */
+/** A member's response. `seen` is the error, if any. `hash` is "none" if etcd or etcdctl does not support hashing. */
 export interface SurveyedMember extends MemberAddress {
   readonly status: EndpointStatus | undefined;
   readonly hash: EndpointHash | "none" | undefined;
@@ -30,26 +30,26 @@ export interface SurveyedMember extends MemberAddress {
 }
 
 export interface MemberSurvey {
-  /** The master it was asked on. */
+  /** The master on which the queries ran. */
   readonly through: string;
-  /** How often the members were asked; this is their last answer. */
+  /** The number of attempts. The other fields are from the last attempt. */
   readonly looks: number;
-  /** The revision up to which the data was hashed, decimal; empty if no hash was asked for. */
+  /** The revision up to which the data was hashed, as a decimal number. Empty if no hash was requested. */
   readonly revision: string;
-  /** By declared name. */
+  /** Keyed by declared host name. */
   readonly members: Readonly<Record<string, SurveyedMember>>;
 }
 
 export const isSurvey = (survey: MemberSurvey | Unknown | undefined): survey is MemberSurvey =>
   survey !== undefined && "members" in survey;
 
-/** Seconds for one answer: a hash reads all data. */
+/** The timeouts in seconds. Hashing takes longer because it reads all data. */
 const answerSeconds = { status: 6, hash: 30 };
 
 /**
- * Asks each by itself, all at the same time, so that a dead one spoils nothing.
- * @param address of the host it runs on
- * @param at the revision to hash; absent: their status
+ * Queries each member separately and in parallel, so that a dead member does not affect the other results.
+ * @param address the address of the host that runs the script
+ * @param revision the revision to hash; if undefined, the script queries the status instead
  */
 export function surveyScript(address: string, urls: readonly string[], at?: string): string {
   const what = at === undefined ? "status" : "hash";
@@ -64,7 +64,7 @@ ${urls.map((url, n) => sh`say ${`${what}:${n}`} at ${url} endpoint ${words} -w j
 wait`);
 }
 
-/** The members with their status, as they answered `surveyScript`. */
+/** Adds each member's status from the output of `surveyScript`. */
 export function withStatus(
   members: Readonly<Record<string, MemberAddress>>,
   stdout: string,
@@ -75,7 +75,7 @@ export function withStatus(
   });
 }
 
-/** The same members with their hashes. */
+/** Adds each member's data hash from the output of `surveyScript`. */
 export function withHashes(
   members: Readonly<Record<string, SurveyedMember>>,
   stdout: string,
@@ -118,7 +118,7 @@ function readMemberAnswer(
   }
 }
 
-/** @throws Refusal when another member answered */
+/** @throws Refusal if the response is from a different member */
 function answerFromMember<T extends { readonly memberId: string }>(
   { id }: MemberAddress,
   list: readonly T[],
@@ -129,11 +129,11 @@ function answerFromMember<T extends { readonly memberId: string }>(
   return first;
 }
 
-/** Decimal; empty when it is no number, or 0, which etcd leaves out of its answers. */
+/** Returns the revision as a decimal string. Empty if it is invalid or 0, which etcd omits from its responses. */
 export const revisionOf = (status: EndpointStatus | undefined): string =>
   /^[1-9]\d{0,18}$/.test(status?.revision ?? "") ? (status?.revision ?? "") : "";
 
-/** The newest revision that all members have, those far behind left out; empty when none is known. */
+/** Returns the newest revision that all members have, ignoring members that lag far behind. Empty if unknown. */
 export function commonRevision(members: Readonly<Record<string, SurveyedMember>>): string {
   const known = revisionsOf(Object.values(members));
   const [newest] = known.toSorted(descending);
@@ -148,7 +148,7 @@ const revisionsOf = (members: readonly SurveyedMember[]): bigint[] =>
 
 const descending = (first: bigint, second: bigint): number => (first > second ? -1 : first < second ? 1 : 0);
 
-/** Members that hold different data: a group of names for each hash; empty when all hold the same. */
+/** Groups the members by data hash if their data differs. Returns an empty list if all have the same data. */
 export function differingData({ members }: MemberSurvey): { hash: string; names: readonly string[] }[] {
   for (const compaction of compactionsOf(members)) {
     const some = hashesOf(members).filter(({ hash }) => hash.compactRevision === compaction);
@@ -163,12 +163,12 @@ const hashesOf = (members: MemberSurvey["members"]): { name: string; hash: Endpo
     hash === undefined || hash === "none" ? [] : [{ name, hash }],
   );
 
-/** The compactions at which the members were hashed: hashes of different ones cannot be compared. */
+/** Lists the members' distinct compaction revisions. Hashes are comparable only at the same compaction revision. */
 export const compactionsOf = (members: MemberSurvey["members"]): string[] => [
   ...new Set(hashesOf(members).map(({ hash }) => hash.compactRevision)),
 ];
 
-/** Asking again can change nothing. The members of a busy cluster differ for a moment, without any fault. */
+/** Checks whether a retry is unnecessary. The members of a healthy but busy cluster can differ for a moment. */
 export function isSettled(survey: MemberSurvey): boolean {
   const all = Object.values(survey.members);
   const revisions = revisionsOf(all).toSorted(descending);

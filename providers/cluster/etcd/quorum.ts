@@ -1,88 +1,86 @@
-/** Whether members may leave etcd, and in which order. The caller looks again before each removal. */
+/** Decides whether etcd members may be removed, and in which order. The caller checks again before each removal. */
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** A member of etcd as observed. `healthy` means: it answers and commits. */
+/** The observed state of an etcd member. `healthy` means that it responds and can commit. */
 export interface ObservedMember {
   readonly name: string;
-  /** Hex. */
   readonly id: string;
   readonly started: boolean;
   readonly healthy: boolean;
-  /** It stays though it is not healthy, as acknowledged. */
+  /** The member is unhealthy, and the user has acknowledged that it remains in the cluster. */
   readonly down?: true;
   readonly leader: boolean;
-  /** It has no vote. */
+  /** A learner is a member without a vote. */
   readonly learner: boolean;
   readonly alarms: readonly string[];
-  /** `3.2.32`; empty: unknown. */
+  /** A version such as `3.2.32`. Empty if unknown. */
   readonly version: string;
-  /** Decimal, of the same moment as the other members'; empty: unknown. */
+  /** A decimal number, read at the same time as the other members' revisions. Empty if unknown. */
   readonly revision: string;
 }
 
-/** What is asked: `leaving` are member names, `acknowledge` the risks accepted by name. */
+/** `leaving` has the names of the members to remove, and `acknowledge` the risks that the user accepted. */
 export interface RemovalQuestion {
   readonly members: readonly ObservedMember[];
   readonly leaving: readonly string[];
   readonly acknowledge: readonly string[];
-  /** Names in the order of a plan that was made earlier; the others follow. Absent: the best order there is now. */
+  /** The removal order from an earlier plan. Members not listed come last. If undefined, the safest order is used. */
   readonly planned?: readonly string[] | undefined;
-  /** What those that are left are called in a refusal; masters by default. */
+  /** The noun for the remaining hosts in a refusal message. The default is "master". */
   readonly counted?: "master" | "etcd member";
 }
 
-/** How a cluster stands. Learners have no vote and count nowhere. */
+/** Learners have no vote, so they are not included in any of these numbers. */
 export interface QuorumState {
   readonly members: number;
   readonly healthy: number;
   readonly quorum: number;
-  /** Healthy members beyond the quorum: how many may still fail. Negative: that many are missing. */
+  /** How many more members may fail without losing quorum. Negative if quorum is already lost. */
   readonly tolerance: number;
 }
 
 export interface MemberRemoval {
   readonly name: string;
-  /** Hex. */
   readonly id: string;
   readonly before: QuorumState;
   readonly after: QuorumState;
 }
 
-/** `removals`, and `order` with their names, are empty on a refusal. */
+/** `removals` and `order` (the members' names) are empty if the verdict is "refuse". */
 export interface RemovalDecision {
   readonly verdict: "go" | "refuse";
   readonly removals: readonly MemberRemoval[];
   readonly order: string[];
-  /** Why not, one per cause, all at once. */
+  /** All reasons for refusing, one for each cause. */
   readonly reasons: Refusal[];
   /** How many members may fail, before and after all removals. */
   readonly tolerance: { readonly before: number; readonly after: number };
 }
 
-/** Votes that a commit needs among `n` members. */
+/** Returns the number of votes that a commit needs in a cluster of `n` members. */
 export function quorum(n: number): number {
   return Math.floor(n / 2) + 1;
 }
 
-/** How many of `n` healthy members may fail before nothing commits any more. */
+/** Returns how many of `n` healthy members may fail without losing quorum. */
 export function faultTolerance(n: number): number {
   return Math.max(0, n - quorum(n));
 }
 
-/** How many revisions a member that stays may be behind the newest: followers are a few behind at any moment. */
+/** How many revisions a remaining member may lag behind the newest. Followers always lag by a few. */
 export const largestLag = 1000n;
 
 /**
- * Judges a removal on its final state, and on every step to it.
- * - A name that is no member: nothing to remove, not an error. Nothing leaves: go, nothing is judged.
- * - Refused always: the last member; two members of one leaving name; a staying member that is unhealthy and not
- *   `down`, not started, a learner or more than `largestLag` behind; an alarm on any member; several minor versions of
- *   etcd; a step that has no quorum before it (the removal could not commit) or after it; a planned step to a state
- *   without fault tolerance that another order has.
- * - Fewer than three members, an even number: each only when acknowledged.
- * - Order: dead members, then learners, then healthy ones, the leader last; ties as listed. No other order is safer at
- *   any step.
+ * Checks the final state and every step of a removal. Names that are not members are ignored, and nothing is checked if
+ * no member is removed. It always refuses:
+ * - to remove the last member, or a name that two members share;
+ * - if a remaining member is unhealthy (unless `down`), unstarted, a learner, or more than `largestLag` behind;
+ * - if any member has an alarm, or the members run different minor versions;
+ * - if there is no quorum before or after a step, or the planned order needlessly loses all fault tolerance.
+ *
+ * Leaving fewer than three members, or an even number, must be acknowledged. The safest order at every step is: dead
+ * members, learners, healthy followers, and the leader last. Ties keep their listed order.
  */
 export function decideRemovals(question: RemovalQuestion): RemovalDecision {
   const { members, leaving, acknowledge, planned, counted = "master" } = question;
@@ -116,7 +114,6 @@ export function decideRemovals(question: RemovalQuestion): RemovalDecision {
   return { verdict: "go", removals, order: removals.map(({ name }) => name), reasons, tolerance };
 }
 
-/** How these members stand. */
 export function quorumState(members: readonly Pick<ObservedMember, "started" | "healthy" | "learner">[]): QuorumState {
   const voters = members.filter((member) => !member.learner);
   const healthy = voters.filter(isStartedAndHealthy).length;
@@ -124,7 +121,7 @@ export function quorumState(members: readonly Pick<ObservedMember, "started" | "
   return { members: voters.length, healthy, quorum: needed, tolerance: healthy - needed };
 }
 
-/** A dead member goes first: it counts against the quorum and contributes nothing. */
+/** A dead member is removed first, because it raises the quorum but cannot vote. */
 function rank(member: ObservedMember): number {
   if (member.learner) return 1;
   if (!isStartedAndHealthy(member)) return 0;
@@ -196,7 +193,7 @@ function alarms(member: ObservedMember): Refusal[] {
   ];
 }
 
-/** The known versions belong to several minor releases; patches of one release work together. */
+/** Checks whether the members run different minor versions. Different patch versions are compatible. */
 export const haveSeveralVersions = (members: readonly ObservedMember[]): boolean =>
   new Set(members.flatMap(({ version }) => /^\d+\.\d+/.exec(version)?.[0] ?? [])).size > 1;
 
@@ -212,7 +209,7 @@ function severalVersions(members: readonly ObservedMember[]): Refusal[] {
   ];
 }
 
-/** The first step without a quorum before or after it; later ones would only repeat it. */
+/** Reports only the first step that has no quorum before or after it, because later steps would fail the same way. */
 function lostQuorum(removals: readonly MemberRemoval[]): Refusal[] {
   for (const { name, before, after } of removals) {
     const [when, short] = before.tolerance < 0 ? ["before", before] : ["after", after];
@@ -252,7 +249,7 @@ function exposures(
   return [];
 }
 
-/** Judged on the final count: adopting members, or an odd count in between, is no risk. */
+/** Only the final member count is checked. Adopting members, or a temporary count between steps, is not a risk. */
 function unacceptedRisks(count: number, counted: string, acknowledge: readonly string[]): Refusal[] {
   const left = count === 1 ? `1 ${counted} is` : `${count} ${counted}s are`;
   const unlessAccepted = (name: "below-three-masters" | "even-members", why: string): Refusal[] => {

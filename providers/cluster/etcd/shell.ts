@@ -1,18 +1,15 @@
-/** Shell for a host of etcd: runs etcdctl wherever it is installed, and sets etcd's data aside. */
+/** Shell code for an etcd host: it runs etcdctl wherever that is installed, and moves etcd's data aside. */
 import { bracketIpv6 } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 import { adminEnvironment, certificateOptions } from "./command.ts";
 
-/** etcdctl's options for the member's own certificates, v3. */
 export const memberCertificates = certificateOptions(3).join(" ");
 
-/** The client URL of the etcd member at a declared address. */
 export const clientUrl = (address: string): string => `https://${bracketIpv6(address)}:2379`;
 
 /**
- * Shell functions `e3` and `e2`: etcdctl with the member's own certificates against the member on this host, and
- * `$via`: etcdctl of the host, else in the etcd pod by `master-exec`, else there by `oc exec`. One call takes 15
- * seconds at most, or `etcd_timeout`.
+ * Defines the shell functions `e3` and `e2`, which run etcdctl (API v3 and v2) against the local member. Sets `$via` to
+ * the first method available: `host`, `master-exec` or `oc-exec`. A call times out after `$etcd_timeout` or 15 seconds.
  */
 export function etcdShell(address: string): string {
   const endpoint = quote(clientUrl(address));
@@ -26,13 +23,13 @@ e3() { in_etcd ETCDCTL_API=3 etcdctl ${memberCertificates} --endpoints ${endpoin
 e2() { in_etcd ETCDCTL_API=2 etcdctl ${certificateOptions(2).join(" ")} --endpoints ${endpoint} "$@"; }`;
 }
 
-/** Asks the member on this host; needs `etcdShell`. */
+/** Queries the local member. Requires `etcdShell`. */
 export const etcdQuestions = `checked members e3 member list
 checked status e3 endpoint status -w json
 checked health e3 endpoint health
 checked alarms e3 alarm list`;
 
-/** Renames etcd's data, if it is there. Exits with 1 while an etcd may use it, or if the new name is taken. */
+/** Renames etcd's data folder, if it exists. Exits with 1 if etcd may be using it, or if the new name is taken. */
 export const setAsideScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
   sh`[ -e ${from} ] || exit 0
 if [ -e ${manifest} ]; then echo 'etcd.yaml is still among the static pods' >&2; exit 1; fi

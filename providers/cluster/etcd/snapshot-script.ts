@@ -1,29 +1,29 @@
-/** The scripts that save etcd's data, v3 and v2, on a member's host. They leave nothing in /var/lib/etcd. */
+/** The scripts that back up etcd's v3 and v2 data on a member's host. They leave no files behind in /var/lib/etcd. */
 import type { BackupPlace } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { beginShell, countsShell, hashShell, packShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
-/** The pod's only writable folder that the host sees too. It counts against etcd's disk. */
+/** The only folder that the etcd pod can write and the host can read. Files in it use etcd's disk space. */
 const dataDirectory = masterPaths.etcdHome;
 
 export interface SnapshotSource {
   readonly via: EtcdctlVia;
   readonly pod?: string | undefined;
-  /** Exactly one, `https://ip:2379`. */
+  /** A single URL, such as `https://ip:2379`. */
   readonly endpoint: string;
   readonly run: string;
 }
 
-/** Removes what a killed run left there over an hour ago; anything newer may be in use. Then checks for room. */
+/** Removes temporary files of killed runs if they are over an hour old (newer ones may be in use). Checks disk space. */
 const clearOld = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
 need=$(du -skx -- ${dataDirectory}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${dataDirectory}/member"
 room ${dataDirectory} "$need"; room "$folder" "$need"`;
 
 /**
- * Saves the snapshot, asks for its status while the container can still see it, then moves it out of etcd's folder. The
- * temporary file is made beforehand: a container has its own umask, and old etcdctls make it readable for all.
+ * Saves the snapshot, reads its status while the container can still see it, and then moves it out of etcd's folder.
+ * The temporary file is created first, because old etcdctl versions in a container would make it world-readable.
  */
 export function snapshotScript(place: BackupPlace, source: SnapshotSource): string {
   const scratch = `${dataDirectory}/openshift-masters-${source.run}.db`;
@@ -44,8 +44,8 @@ export function snapshotScript(place: BackupPlace, source: SnapshotSource): stri
 }
 
 /**
- * v2 `backup` rewrites the ids, so that etcd starts from it as a new cluster of one. etcd 3.2 writes only the v2 part:
- * to start from it, the database of a snapshot that is not older must be put beside it.
+ * The v2 `backup` command rewrites the ids, so etcd starts from the backup as a new single-member cluster. etcd 3.2
+ * backs up only the v2 data. To start from it, add the database of a snapshot that is at least as recent.
  */
 export function v2BackupScript(place: BackupPlace, source: Omit<SnapshotSource, "endpoint">): string {
   const scratch = `${dataDirectory}/openshift-masters-${source.run}-v2`;
@@ -65,7 +65,7 @@ pack -C ${scratch} member`,
   ].join("\n");
 }
 
-/** How to restore without this program: as one new member, to which the others are added. */
+/** The commands for a manual restore: start one member from the snapshot, and then add the others. */
 export function snapshotRestoreCommands(sha256: string): string[] {
   return [
     `sha256sum <file>   # must be ${sha256}; stop etcd on every member first (move its static pod's manifest away)`,

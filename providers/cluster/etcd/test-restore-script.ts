@@ -1,8 +1,7 @@
 /**
- * The script that restores a snapshot into a scratch etcd of one member and counts its keys. It is the same on the
- * machine that runs pulumi and on a rehearsal host: a POSIX sh that gets the snapshot by standard input, needs no
- * network, and leaves nothing. The scratch etcd holds every secret of the cluster, so nobody else may come near it: it
- * listens on unix sockets in a folder that only its owner enters.
+ * The script that test-restores a snapshot into a temporary single-member etcd, and counts its keys. It is POSIX sh,
+ * runs locally or on another host, reads the snapshot from stdin, needs no network, and leaves no files behind. The
+ * temporary etcd has all the cluster's secrets, so it listens only on unix sockets in a private folder.
  */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -10,32 +9,30 @@ import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import type { RehearsalPrograms } from "./binaries.ts";
 
 export interface RehearsalScriptOptions extends RehearsalPrograms {
-  /** The snapshot's size. */
   readonly bytes: number;
-  /** Hexadecimal. */
   readonly sha256: string;
-  /** Decimal; the revision whose keys are counted. */
+  /** The revision at which the keys are counted, as a decimal number. */
   readonly revision: string;
 }
 
 const MiB = 1024 * 1024;
 
-/** Times are seconds; together they stay below the hour after which another run removes the scratch folder. */
+/** Timeouts are in seconds. Their sum must stay below one hour, after which another run removes the temporary folder. */
 export interface RehearsalLimits {
-  /** Free bytes that are asked for first: the snapshot, its restored copy, and etcd's own files. */
+  /** The free disk space required, in bytes: for the snapshot, its restored copy and etcd's own files. */
   readonly room: number;
-  /** Bytes of private memory of each process (RLIMIT_DATA: etcd maps its database, which RLIMIT_AS would count). */
+  /** The memory limit per process, in bytes. It sets RLIMIT_DATA, as RLIMIT_AS would count etcd's mapped database. */
   readonly memory: number;
-  /** Bytes of one file. */
+  /** The size limit per file, in bytes. */
   readonly file: number;
   readonly receive: number;
   readonly restore: number;
   readonly serve: number;
-  /** Everything. */
+  /** The timeout for the whole script. */
   readonly whole: number;
 }
 
-/** @throws Refusal above 8 GiB, etcd's own limit */
+/** @throws Refusal if the size exceeds etcd's own limit of 8 GiB */
 export function rehearsalLimits(bytes: number): RehearsalLimits {
   if (!Number.isSafeInteger(bytes) || bytes < 1 || bytes > 8.5 * 1024 * MiB)
     throw new Refusal(
@@ -55,18 +52,18 @@ export function rehearsalLimits(bytes: number): RehearsalLimits {
   };
 }
 
-/** Exit codes that say what went wrong; any other one is another failure. The last line on standard error says more. */
+/** The exit codes for a failed restore, and for an etcd that fails to serve. The last line on stderr has details. */
 export const rehearsalExitCodes = { restore: 3, serve: 4 } as const;
 
-/** The name of a scratch folder, up to mktemp's six letters. */
+/** The prefix of the temporary folder's name. mktemp appends six characters. */
 export const scratchPrefix = "openshift-masters-rehearsal-";
 
 /**
- * Unix sockets with these very names. etcd wants a port even here, and 3.2 also resolves and dials them as TCP
- * addresses: hence addresses that need no resolver, with a port on which nothing can listen.
+ * These are the file names of unix sockets. etcd requires a port even for these, and 3.2 also resolves and dials them
+ * as TCP addresses. They are therefore IP addresses, which need no DNS, with a port on which nothing can listen.
  */
 const [client, peer] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
-/** Where it answers, from the scratch folder. */
+/** The path of the client socket, relative to the temporary folder. */
 const socket = "work/127.0.0.1:0";
 const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peer}`} --initial-advertise-peer-urls ${peer} --data-dir data`;
 
@@ -87,7 +84,7 @@ clean() {
 const makeScratch = sh`# ended between making the folder and telling its name, mktemp would leave it
 scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${scratchPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "no folder can be made in $base"`;
 
-/** One byte more than there should be is read, and no more: whoever sends cannot fill the disk. */
+/** Reads at most one byte more than the expected size, so that the sender cannot fill the disk. */
 const receiveSnapshot = (
   options: RehearsalScriptOptions,
   limit: number,
@@ -96,9 +93,9 @@ bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c
 [ "$bytes" = ${options.bytes} ] && [ "$sum" = ${options.sha256} ] || die "$bytes bytes of sha256 $sum came, expected were ${options.bytes} of ${options.sha256}"`;
 
 /**
- * Root becomes the user nobody with a group of its own, so that nobody's other processes get in neither by /proc nor by
- * the folder above, which etcd 3.5 must be able to pass. `part SECONDS PROGRAM …` replaces its subshell by the program,
- * in the work folder, with a clean environment, limits and a time-out.
+ * If run as root, switches to the user `nobody` with a separate group. Other processes of `nobody` then cannot reach
+ * the data through /proc or the parent folder, which etcd 3.5 must be able to traverse. `part SECONDS PROGRAM …` execs
+ * the program in the work folder, with a clean environment, resource limits and a timeout.
  */
 const dropPrivileges = (limits: RehearsalLimits) => sh`as=
 if [ "$(id -u)" = 0 ]; then
@@ -120,7 +117,7 @@ const restoreSnapshot = (options: RehearsalScriptOptions, limit: number) => `bad
   die "restoring failed with exit $code"; }
 rm -f work/snapshot.db; touch .`;
 
-/** Counts at the snapshot's own revision. Leases start anew with etcd, so no key expires meanwhile. */
+/** Counts the keys at the snapshot's revision. Leases restart with etcd, so no key expires in the meantime. */
 const serveRestored = (options: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.serve}
 part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
 until [ -S ${socket} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
@@ -133,7 +130,7 @@ do
   sleep 0.2
 done`;
 
-/** No key can look like these fields: keys come as base64. Without any key there is no count. */
+/** Keys are base64-encoded, so they cannot be mistaken for these JSON fields. etcd omits `count` if it is 0. */
 const printRestored = (
   options: RehearsalScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)
@@ -142,9 +139,8 @@ const printRestored = (
 printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" "$count"`;
 
 /**
- * Restores what comes by standard input and prints `etcd <version>`, `revision <n>` (where the restored etcd is) and
- * `count <n>` (its keys at `revision`).
- * @throws Refusal for a size, a hash or a revision that is none
+ * Prints `etcd <version>`, `revision <n>` (of the restored etcd) and `count <n>` (the keys at `options.revision`).
+ * @throws Refusal if the size, hash or revision is invalid
  */
 export function rehearsalScript(options: RehearsalScriptOptions): string {
   if (!/^[0-9a-f]{64}$/.test(options.sha256) || !/^\d{1,19}$/.test(options.revision))
@@ -165,7 +161,7 @@ export function rehearsalScript(options: RehearsalScriptOptions): string {
   ].join("\n");
 }
 
-/** What the script printed. @throws Refusal when something is missing, or is no number */
+/** @throws Refusal if a value is missing or malformed */
 export function parseRehearsed(stdout: string): { etcd: string; revision: string; keys: number } {
   const [, etcd, revision, count] =
     /^etcd ([0-9A-Za-z.+-]{1,40})\nrevision (\d{1,19})\ncount (\d{1,15})\n?$/.exec(stdout) ?? [];

@@ -1,4 +1,4 @@
-/** Reads what `balancerProbe` prints. */
+/** Parses the output of `balancerProbe`. */
 import { isIpLiteral } from "../../formats/addresses.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { HaproxyConfig } from "../../formats/haproxy/edit.ts";
@@ -20,10 +20,10 @@ import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 
 export interface BalancerFacts {
   readonly identity: IdentityFacts;
-  /** Without files when they are not known or cannot be edited: `filesSeen` says why. */
+  /** Has no files if they are unknown or cannot be edited. `filesSeen` then has the reason. */
   readonly config: HaproxyConfig<FileFacts>;
   readonly filesSeen: string;
-  /** The program of the running unit, and the words of its command line that a check of the files needs too. */
+  /** The running haproxy binary. `options` has those of its arguments that a configuration check also needs. */
   readonly program: string;
   readonly options: readonly string[];
   readonly valid: boolean;
@@ -31,29 +31,29 @@ export interface BalancerFacts {
   readonly active: boolean;
   readonly canReload: boolean;
   readonly version: string;
-  /** Master and workers: a reload hands the listening sockets over. */
+  /** Whether haproxy runs in master-worker mode, in which a reload hands over the listening sockets. */
   readonly workers: boolean;
-  /** We wrote a file, and haproxy has not loaded it yet. */
+  /** Whether this program wrote a configuration file that haproxy has not loaded yet. */
   readonly unloaded: boolean;
-  /** Undefined without a stats socket that answers. */
+  /** Undefined if no stats socket responds. */
   readonly stats: readonly ServerStats[] | undefined;
-  /** Empty without one. */
+  /** The path of the stats socket. Empty if there is none. */
   readonly socket: string;
-  /** `level admin` is on its line. */
+  /** Whether the stats socket is configured with `level admin`. */
   readonly admin: boolean;
-  /** `host:port` where the API answers through it, if not at its own address and the usual port. */
+  /** The `host:port` of the API on this load balancer, if it is not the host's own address and the default port. */
   readonly api?: string;
   readonly listening: boolean;
   readonly through: Readiness;
-  /** The shared address that it binds and does not hold: `through` is then the answer of its partner. */
+  /** The virtual IP that this standby binds but does not hold. `through` is then the active partner's response. */
   readonly standbyFor?: string;
-  /** Name → addresses, as that host resolves the names on its server lines and those of masters. */
+  /** The addresses of the masters' names and the names on server lines, as the load balancer resolves them. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
 }
 
 /**
- * Facts from `balancerProbe`; `path` is the configuration file that is declared.
- * @param api where it was asked, if that is not as configured, nor at the usual port
+ * @param path the declared configuration file
+ * @param api the `host:port` that was probed, if it is neither the configured one nor on the default port
  */
 export function balancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
   const parts = parseFramedOutput(stdout);
@@ -92,11 +92,11 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
   };
 }
 
-/** Numbered from 1, in the order of the command line. */
+/** Configuration files are numbered from 1, in command-line order. */
 const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
   [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
-/** The declared path must be among those that the running haproxy reads, or an edit would have no effect. */
+/** The running haproxy must read the declared path. Otherwise an edit would have no effect. */
 function configFiles(parts: ReadonlyMap<string, OutputPart>, path: string): { files: FileFacts[]; filesSeen: string } {
   const listed = fileNumbers(parts).map((n) => {
     const written = escapeControls(partText(parts.get(`path:${n}`)));
@@ -116,22 +116,22 @@ function configFiles(parts: ReadonlyMap<string, OutputPart>, path: string): { fi
   return { files: listed.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesSeen: "" };
 }
 
-/** A file was written by us if the copy that we keep of the old one is at most so many seconds older or newer. */
+/** A file was written by this program if its `.before-*` copy was made within this many seconds of the write. */
 const editSeconds = 60;
 
-/** Only our own edits count: what an administrator wrote and has not loaded yet stays so. */
+/** Detects only edits by this program. An administrator's edit that is not loaded yet must not trigger a reload. */
 function isUnloaded(parts: ReadonlyMap<string, OutputPart>): boolean {
   const born = Number(partWord(parts.get("born")));
   if (!(born > 0)) return false;
   return fileNumbers(parts).some((n) => {
     const written = Number(partWord(parts.get(`written:${n}`)));
     const kept = Number(partWord(parts.get(`kept:${n}`)));
-    // ps counts whole seconds, from a clock of its own
+    // One second of tolerance is needed, because ps reports whole seconds from a different clock.
     return kept > 0 && Math.abs(kept - written) <= editSeconds && written > born + 1;
   });
 }
 
-/** Statistics that were cut off count as none. */
+/** Returns undefined if the statistics are truncated. */
 function statsOrNothing(csv: string): ServerStats[] | undefined {
   try {
     return csv.includes("pxname") ? statsOf(csv) : undefined;

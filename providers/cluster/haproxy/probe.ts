@@ -1,13 +1,10 @@
-/**
- * Asks a load balancer all at once: which files haproxy's command line names, whether haproxy accepts them, its
- * statistics, whether it listens, and whether the API answers through it. Reads only.
- */
+/** A read-only probe of a load balancer: its configuration files and their validity, statistics, and API health. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
 import { sharedAddressShell, standbyShell } from "./standby.ts";
 
-/** `ask SOCKET COMMAND`: whatever the host has that can talk to a unix socket. */
+/** `ask SOCKET COMMAND` sends a command to a unix socket, using socat or Python, whichever is installed. */
 export const askSocketShell = `
 ask() { if command -v socat >/dev/null 2>&1; then printf '%s\\n' "$2" | timeout 10 socat -t 5 stdio "UNIX-CONNECT:$1"
   else for py in python3 python /usr/libexec/platform-python; do command -v $py >/dev/null 2>&1 || continue
@@ -21,9 +18,9 @@ while True:
 `;
 
 /**
- * Sets `$main`, the unit's main process, and `as_unit PROGRAM WORD…`, which runs a program with that process's
- * environment: the configuration may hold "\${VARIABLES}". That takes bash; without it the program gets our
- * environment. Variables that haproxy itself sets are left out: with them the program would take itself for a reload.
+ * Sets `$main` to the unit's main PID. `as_unit PROGRAM ARG…` runs a program with that process's environment, because
+ * the configuration may use environment variables. Without bash, the program gets the script's environment instead.
+ * Variables that haproxy sets itself are omitted, because they would make it behave as in a reload.
  */
 export const unitShell = (service: string): string => sh`
 main=$(systemctl show -p MainPID ${`${service}.service`} | cut -d= -f2)
@@ -35,9 +32,9 @@ as_unit() { if command -v bash >/dev/null 2>&1 && [ "\${main:-0}" != 0 ] && [ -r
 `;
 
 /**
- * Reads the command line of the running process: `$program`, the options that a check of the files needs too (as
- * positional parameters), and `$files`, one a line. Folders are read as haproxy does: `*.cfg`, no hidden ones, in byte
- * order. The wrapper of haproxy 1.5 has the same options. Source: haproxy management guide, "Starting HAProxy".
+ * Parses haproxy's command line into `$program`, `$files` (one per line), and the options that a configuration check
+ * needs (as positional parameters). Folders are expanded as haproxy does it: non-hidden `*.cfg` files in byte order.
+ * The wrapper of haproxy 1.5 has the same options. Source: haproxy management guide, "Starting HAProxy".
  */
 const commandLineShell = (config: string): string => sh`
 set --
@@ -76,7 +73,7 @@ END
 options=$(printf '%s\\n' "$@")
 `;
 
-/** Every file with its resolved path, when it was last written, and when a copy of ours was last kept beside it. */
+/** Prints each file with its resolved path, its modification time, and the time of its newest `.before-*` copy. */
 const filesShell = `
 at=0
 while IFS= read -r f; do
@@ -93,7 +90,7 @@ done <<END
 $files
 END
 `;
-/** `born` prints when the unit's youngest process began, which read the files last; 0 without a process. */
+/** `born` prints the start time of the unit's newest process, which was the last to load the files; 0 if none runs. */
 export const startTimeShell = `
 born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
   END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
@@ -137,17 +134,16 @@ ${readinessShell("through", options.api, options.address)}
 part through through`);
 }
 
-/** `192.168.55.5:8443` → `8443`. */
+/** Extracts the port from `host:port`. */
 export const portOfApi = (api: string): string => /:(\d+)$/.exec(api)?.[1] ?? "8443";
 
-/** What the probe has to know of a load balancer. */
 export interface BalancerProbe {
   readonly config: string;
   readonly service: string;
-  /** `host:port` on which the API is to answer through it. */
+  /** The `host:port` at which the API should respond through the load balancer. */
   readonly api: string;
   /** The load balancer's own address. */
   readonly address: string;
-  /** Names of masters and leaving nodes that only DNS can tell the addresses of. */
+  /** The names of masters and retiring nodes that must be resolved through DNS. */
   readonly names: readonly string[];
 }

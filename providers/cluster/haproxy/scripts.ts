@@ -1,4 +1,4 @@
-/** What is run on a load balancer, each in one command: drain and wait, reload, prove. */
+/** The scripts that drain servers, reload haproxy, and verify the result on a load balancer. */
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { readinessShell } from "../host/probe.ts";
@@ -6,18 +6,18 @@ import { askSocketShell, portOfApi, startTimeShell } from "./probe.ts";
 import { type PoolServer, backendOf } from "./server-state.ts";
 import { sharedAddressShell } from "./standby.ts";
 
-/** What the statistics must show of a server. */
+/** The state that haproxy's statistics must show for a server. */
 export interface ExpectedServer {
   readonly server: PoolServer;
   readonly be: "up" | "out" | "gone";
 }
 
-/** Exit codes of the scripts that change something, besides 0. */
+/** The exit codes for a rejected runtime command, a failed reload, and a failed verification. */
 export const balancerExitCodes = { refused: 87, reload: 88, unproved: 89 } as const;
 
 const serverOfBackend = ({ section, server }: PoolServer): string => `${backendOf(section)}/${server}`;
 
-/** `tell COMMAND…` sends runtime commands. haproxy is silent on success; any answer ends the script. */
+/** `tell COMMAND…` sends runtime commands. haproxy prints nothing on success, so any response aborts the script. */
 const tellShell = (socket: string): string => `${askSocketShell}
 socket=${quote(socket)}
 tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(printf %s "$said" | tr -d '[:space:]')" ] && continue
@@ -25,22 +25,21 @@ tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(pr
 undo() { :; }
 `;
 
-/** Sends commands through the runtime socket. */
 export const tellScript = (socket: string, commands: readonly string[]): string =>
   `${tellShell(socket)}\n${sh`tell ${commands}`}\n`;
 
 export interface ServerDrain {
-  /** Empty if a reload took the servers out, and only their sessions are waited for. */
+  /** Empty if a reload has already removed the servers, so the script only waits for their sessions to close. */
   readonly socket: string;
   /** `address:port` of the servers. */
   readonly peers: readonly string[];
-  /** Runtime commands: `out` drains, `back` undoes that if one is refused, `then` follows the wait. */
+  /** Runtime commands: `out` drains the servers, `back` undoes that on an error, and `then` runs after the wait. */
   readonly out: readonly string[];
   readonly back: readonly string[];
   readonly then: readonly string[];
-  /** How long their sessions are waited for. */
+  /** The maximum time to wait for the sessions to close. */
   readonly seconds: number;
-  /** The wait also ends so many seconds after the last session that ended. */
+  /** The wait also stops when no session has closed for this many seconds. */
   readonly still: number;
 }
 
@@ -51,8 +50,8 @@ const sessionsShell = (peers: readonly string[]): string =>
     : `sessions() { out=$(ss -tn state established ${quote(`( ${peers.map((peer) => `dst ${peer}`).join(" or ")} )`)} 2>/dev/null) && printf '%s\\n' "$out" | awk 'END { print NR - 1 }' || echo unknown; }`;
 
 /**
- * Prints `sessions N SECONDS` when the number changes, and every 10 s. The kernel's connections are counted: haproxy's
- * statistics leave out the old process, which keeps its sessions after a reload.
+ * Prints `sessions N SECONDS` when the number changes, and every 10 seconds. It counts the kernel's connections,
+ * because haproxy's statistics omit the old process, which keeps its sessions after a reload.
  */
 export const drainScript = (options: ServerDrain): string => `${tellShell(options.socket)}
 undo() { for again in ${options.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
@@ -72,7 +71,7 @@ done
 ${options.then.length === 0 ? "" : sh`tell ${options.then}`}
 `;
 
-/** Reloads, or restarts where haproxy cannot reload; a unit that is not running is started. */
+/** Reloads haproxy, or restarts it if it cannot reload. Starts the unit if it is not running. */
 export function reloadScript(service: string, restart: boolean): string {
   const unit = `${service}.service`;
   return sh`how=restart
@@ -87,24 +86,24 @@ said=$(timeout 60 systemctl "$how" ${unit} 2>&1) || { printf '%s\\n' "systemctl 
 
 export interface BalancerProof {
   readonly service: string;
-  /** `host:port` on which the API must answer through it. */
+  /** The `host:port` at which the API must respond through the load balancer. */
   readonly api: string;
   /** The load balancer's own address. */
   readonly address: string;
-  /** The shared address that it binds and did not hold at the last look. */
+  /** The virtual IP that the load balancer binds but did not hold when it was last probed. */
   readonly standbyFor?: string | undefined;
-  /** Empty: haproxy has no stats socket. */
+  /** Empty if haproxy has no stats socket. */
   readonly socket: string;
   readonly wanted: readonly ExpectedServer[];
-  /** How long it may take. */
+  /** The timeout for the verification. */
   readonly seconds: number;
-  /** Runs first: what is to be proved. A reload must start a new process. */
+  /** The change to apply before verifying. If `reloads` is set, the change must start a new haproxy process. */
   readonly first: { readonly script: string; readonly reloads: boolean };
 }
 
 /**
- * Finds the columns by their names. Until a server's first check has ended, haproxy shows it as UP with the check
- * status `INI`: that does not count.
+ * Prints each server that is not in its expected state. Until a server's first health check completes, haproxy shows it
+ * as UP with the check status `INI`, which is not accepted as up.
  */
 const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
   NF > 5 { k = $1 "/" $2; is[k] = $(at["status"]); by[k] = ("check_status" in at) ? $(at["check_status"]) : "" }
@@ -116,7 +115,7 @@ const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $
       else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print k " is " s
       else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
 
-/** A standby must listen at the shared address. The API is asked only if the address has moved to it meanwhile. */
+/** A standby must listen on the virtual IP. The API is checked only if that address has since moved to this host. */
 const standbyProof = ({ standbyFor, api }: BalancerProof): string =>
   standbyFor === undefined
     ? ""
@@ -125,7 +124,7 @@ const standbyProof = ({ standbyFor, api }: BalancerProof): string =>
   if held_elsewhere ${standbyFor}; then return; fi
 `;
 
-/** Looks until everything is as wanted; when the time is over, it prints what is not. */
+/** Polls until haproxy is in the expected state. On a timeout, prints what is still wrong. */
 export const proofScript = (options: BalancerProof): string => {
   const unit = `${options.service}.service`;
   const wanted = options.wanted.map(({ be, server }) => `${be} ${serverOfBackend(server)}`).join(" ");
@@ -162,7 +161,7 @@ done
 `;
 };
 
-/** What haproxy said, for people. */
+/** Formats the end of haproxy's output for the user, with secrets masked. */
 export const haproxyOutput = (output: string): string =>
   lastLines(output, 8)
     .map((line) => `  ${maskLine(escapeControls(line))}`)

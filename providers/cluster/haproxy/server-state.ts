@@ -1,4 +1,4 @@
-/** Taking a host's servers out of service and back: which server lines are the host's, and what haproxy is told. */
+/** Finds a host's server lines in haproxy, and builds the commands and edits that disable or enable them. */
 import {
   type HostIdentity,
   bracketIpv6,
@@ -23,21 +23,20 @@ import { sh } from "../../formats/text/quote.ts";
 import { withRefusalContext } from "../../formats/text/refusal.ts";
 import type { BalancerFacts } from "./facts.ts";
 
-/** One server line of a load balancer. */
 export interface PoolServer {
   readonly section: string;
   readonly server: string;
 }
 
-/** Each process has its own state of the servers, and the socket reaches only one of them. */
+/** Each haproxy process has its own server states, and the socket reaches only one process. */
 const hasSeveralProcesses = (facts: BalancerFacts): boolean =>
   facts.config.files.some(({ text }) => /^\s*nbproc\s+(?:[2-9]|\d{2,})/m.test(text));
 
-/** Servers can be taken out at run time: an admin-level stats socket answers, with one process behind it. */
+/** Checks whether servers can be disabled at runtime, which needs an admin-level socket and a single process. */
 export const canSetState = (facts: BalancerFacts): boolean =>
   facts.stats !== undefined && facts.admin && !hasSeveralProcesses(facts);
 
-/** RHEL 7.0's haproxy 1.5-dev22 has no `set server … state`; its `disable` lets open sessions finish too. */
+/** haproxy 1.5-dev22 of RHEL 7.0 has no `set server … state`. Its `disable` also lets open sessions finish. */
 export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "drain" | "maint" | "ready"): string {
   const server = `${backendOf(entry.section)}/${entry.server}`;
   if (/^1\.(?:[0-4]\b|5-dev)/.test(facts.version))
@@ -45,10 +44,7 @@ export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "
   return `set server ${server} state ${state}`;
 }
 
-/**
- * Checks the files as the unit would load them.
- * @param replaced path of a file → that of its new text beside it, which is checked in its place
- */
+/** Validates the files as the unit would load them. @param replaced maps a file to a new version to check instead */
 export const checkCommand = (facts: BalancerFacts, replaced: Readonly<Record<string, string>> = {}): string => {
   const files = facts.config.files.flatMap(({ path }) => ["-f", replaced[path] ?? path]);
   return sh`${[facts.program, "-c", ...facts.options, ...files]}`;
@@ -60,29 +56,24 @@ export const editsBetween = (facts: BalancerFacts, { files }: HaproxyConfig): Fi
     return after === before.text ? [] : [{ before, after }];
   });
 
-/** Is this row of the statistics about that server line? */
 export const isRowOf = (row: ServerStats, line: PoolServer): boolean =>
   row.backend === backendOf(line.section) && row.server === line.server;
 
-/** `address:port` of server lines, to count their connections; none if the host has no known IP address. */
+/** Returns `address:port` for each server line, to count connections. Empty if the host has no known IP address. */
 export const peersOf = (lines: readonly { readonly port: number | undefined }[], node: HostIdentity): string[] => {
   const addresses = node.addresses.filter(isIpLiteral);
   const ports = new Set(lines.map(({ port }) => port ?? hostApiPort(node)));
   return addresses.flatMap((address) => [...ports].map((port) => `${bracketIpv6(address)}:${port}`));
 };
 
-/** Its row says that it is in service. */
 export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): boolean =>
   rows.some((row) => isRowOf(row, line) && isServing(row));
 
-/** haproxy has it in maintenance or draining, whatever the files say. */
+/** Checks whether the server is in maintenance or draining at runtime, regardless of the configuration files. */
 export const isMaintained = (rows: readonly ServerStats[], line: PoolServer): boolean =>
   rows.some((row) => isRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
 
-/**
- * The edits of haproxy's files that take the host's API out of service, or bring it back.
- * @param except sections in which it stays
- */
+/** Returns the edits that disable or enable the host's API servers. @param except the sections to leave unchanged */
 export const serviceEdits = (
   host: string,
   facts: BalancerFacts,
@@ -96,25 +87,25 @@ export const serviceEdits = (
   );
 };
 
-/** Seconds to wait for open sessions. By default the wait ends once none has ended for a while: watches never do. */
+/** The drain timeouts in seconds. By default the wait stops once sessions stop closing, because watches never close. */
 export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: number; readonly still: number } =>
   drain === undefined ? { seconds: 60, still: 5 } : { seconds: drain, still: drain };
 
-/** `host:port` where the API answers through a haproxy: as configured, as it was found, or at the usual port. */
+/** Returns the API's `host:port` on a load balancer: the configured value, the discovered one, or the default port. */
 export const apiThroughBalancer = ({ api, address }: HaproxySettings, facts?: Pick<BalancerFacts, "api">): string =>
   api ?? facts?.api ?? `${bracketIpv6(address)}:${usualApiPort}`;
 
 export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<string> =>
   new Set([address, ...(facts.aliases[address.toLowerCase()] ?? [])].map(canonicalAddress));
 
-/** `backend atomic-openshift-api` → `atomic-openshift-api`, as the statistics name it. */
+/** Converts `backend atomic-openshift-api` to `atomic-openshift-api`, the name that the statistics use. */
 export const backendOf = (section: string): string => section.split(/\s+/)[1] ?? section;
 
-/** The host's API lines that are in service, or that we disabled; an administrator's `disabled` is left alone. */
+/** Lists the host's API server lines, except those that an administrator (not this program) has disabled. */
 export const switchableLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
   apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
-/** The sections that only this host serves once the leaving ones are out: its restart silences them. */
+/** Lists the sections in which this host will be the only server. They are unavailable while its API restarts. */
 export function servedAlone(config: HaproxyConfig, node: HostIdentity, leaving: readonly HostIdentity[]): string[] {
   const lines = switchableLines(config, node);
   const others = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];

@@ -1,19 +1,16 @@
-/**
- * The standby of a keepalived pair binds an address that it does not hold. A request to that address is answered by its
- * partner, and proves nothing about the standby.
- */
+/** Detects the standby of a keepalived pair. It binds a virtual IP, but the active partner answers requests to that IP. */
 import { isIpLiteral } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 
-/** `listens_at ADDRESS`: a socket is bound to just that address. `held_elsewhere ADDRESS`: requests leave this host. */
+/** `listens_at IP` succeeds if a socket is bound to exactly that IP, and `held_elsewhere IP` if the IP is not local. */
 export const sharedAddressShell = (port: string): string => sh`
 listens_at() { case $1 in *:*) set -- "[$1]" ;; esac; ss -ltn "src $1:"${port} 2>/dev/null | grep -q '^LISTEN'; }
 held_elsewhere() { case $(ip route get "$1" 2>/dev/null) in "" | local\\ *) return 1 ;; esac; }
 `;
 
 /**
- * `standby` prints the address of `api` if this host binds it without holding it. It needs `sharedAddressShell`.
- * @param ownAddress a name in `api` is asked for there first, as `readinessShell` does
+ * `standby` prints the address of `api` if this host binds it but does not hold it. Requires `sharedAddressShell`.
+ * @param ownAddress the address to try first if `api` has a host name, as in `readinessShell`
  */
 export function standbyShell(api: string, ownAddress: string): string {
   const host = api.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");

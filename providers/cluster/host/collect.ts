@@ -1,4 +1,4 @@
-/** Finds out which machine answers at an address, before anything else is run there. */
+/** Collects facts from any host: its machine id, certificates, /etc/hosts, and the file copies kept by earlier runs. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
@@ -34,7 +34,7 @@ export async function probeMachine(host: RemoteHost): Promise<MachineAnswer> {
   }
 }
 
-/** The machine that answers at an address. With another host key, no command was sent to it. */
+/** The identity of the machine at an address. If its host key has changed, no command was sent to it. */
 export type MachineAnswer = { readonly machineId: string } | { readonly hasOtherHostKey: true } | Unreachable;
 
 const listing = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
@@ -70,10 +70,10 @@ export async function probeKeptFiles(host: RemoteHost, paths: readonly string[])
   return "unreachable" in kept ? [] : addWhoLeft(host, kept);
 }
 
-/** Bytes of a run's lines in a load balancer's journal that are read. */
+/** The maximum number of bytes to read for one run from a load balancer's journal. */
 const mostJournalBytes = 2 ** 20;
 
-/** Adds to each copy the hosts that its run retired. */
+/** Adds to each copy the names of the hosts that were retired by the run that made the copy. */
 async function addWhoLeft(host: RemoteHost, kept: readonly KeptFile[]): Promise<KeptFile[]> {
   const runs = [...new Set(kept.flatMap((file) => runThatKept(file) ?? []))];
   const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * mostJournalBytes };

@@ -1,4 +1,4 @@
-/** What every host is asked, read from the parts of its answer. */
+/** Parses the facts that are common to all hosts from the parts of a probe's output. */
 import { mayBeSameHost } from "../../formats/addresses.ts";
 import { type FileFacts, decode, fileFromBytes } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
@@ -7,14 +7,14 @@ import type { OutputPart } from "./framed-output.ts";
 
 export interface IdentityFacts {
   readonly hostname: string;
-  /** As `hostname -f` has it; absent: not asked. */
+  /** The output of `hostname -f`. Undefined if it was not queried. */
   readonly fullName?: string;
-  /** As `hostname -I` lists them; absent: not asked. */
+  /** The output of `hostname -I`. Undefined if it was not queried. */
   readonly addresses?: readonly string[];
   readonly machineId: string;
   /** Seconds since the epoch, by the host's clock. */
   readonly time: number;
-  /** How far that is from this machine's clock; absent when they were not compared. */
+  /** The offset of the host's clock from the local clock. Undefined if the clocks were not compared. */
   readonly ahead?: ClockDifference;
 }
 
@@ -22,16 +22,16 @@ export interface ServiceFacts {
   readonly unit: string;
   readonly active: boolean;
   readonly enabled: boolean;
-  /** It was started before its configuration was last written. */
+  /** Whether the service was started before its configuration was last written. */
   readonly stale: boolean;
-  /** Units that systemd restarts whenever it restarts this one; absent: none, or not asked. */
+  /** The units that systemd restarts together with this one. Undefined if there are none, or if not queried. */
   readonly requiredBy?: readonly string[];
 }
 
-/** Whether an API says it is ready, and how that was asked. */
+/** The result of an API readiness check. */
 export interface Readiness {
   readonly ready: boolean;
-  /** `/healthz/ready`, or `/readyz` where the first is not answered. */
+  /** The path that was requested: `/healthz/ready`, or `/readyz` if the first is not available. */
   readonly asked: string;
   readonly seen: string;
 }
@@ -53,7 +53,7 @@ export function fileFromPart(part: OutputPart | undefined, path: string): FileFa
   return fileFromBytes(path, part.bytes);
 }
 
-/** Error messages come in the same stream. */
+/** Filters out error messages, which arrive in the same stream as the addresses. */
 const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
 
 export const readIdentity = (parts: ReadonlyMap<string, OutputPart>): IdentityFacts => ({
@@ -94,7 +94,7 @@ export function readinessOf(part: OutputPart | undefined): Readiness {
   };
 }
 
-/** Seconds that a host's clock is ahead of this machine's: at least, and at most. Negative: behind. */
+/** The lower and upper bound, in seconds, of how far a host's clock is ahead of the local one. Negative if behind. */
 export interface ClockDifference {
   readonly least: number;
   readonly most: number;
@@ -102,13 +102,12 @@ export interface ClockDifference {
 
 /**
  * @param time the host's clock, in whole seconds since the epoch; 0 if unknown
- * @param askedAt this machine's clock before the question, in milliseconds; `answeredAt` is the same after it
+ * @param sentAt the local clock before the query, in milliseconds; `answeredAt` is the local clock after it
  */
 export function clockDifference(time: number, askedAt: number, answeredAt: number): ClockDifference | undefined {
   if (!(time > 0) || answeredAt < askedAt) return undefined;
   return { least: time - answeredAt / 1000, most: time + 1 - askedAt / 1000 };
 }
 
-/** Whether the host's short or full host name matches `name`. */
 export const hasHostName = ({ hostname, fullName = "" }: IdentityFacts, name: string): boolean =>
   mayBeSameHost(hostname, name) || mayBeSameHost(fullName, name);

@@ -1,20 +1,17 @@
 /**
- * One script asks a host many questions. The answer comes in parts, each with a name, a state and its bytes. It is one
- * line of base64, so that nothing which rc files or the log-in print becomes a part of it. Each part begins with a
- * random mark that the host's kernel makes for this answer: no file's content can end a part or begin another. Few
- * processes are started, since a busy host forks slowly.
+ * Lets one script return the results of many queries, as parts that each have a name, a state and content. The output
+ * is a single line of base64, so login banners and rc files cannot corrupt it. Each part starts with a random marker
+ * from the host's kernel, so no file content can imitate a boundary. Few processes are used, as busy hosts fork slowly.
  */
 
-/** Files read for editing are at most this large, in bytes. */
 export const maxFileBytes = 4 * 1024 * 1024;
 
-/** Ends the answer: one without it was cut off, and counts as none. */
+/** Marks the end of the output. Output without this marker is truncated, and is discarded. */
 const endOfAnswer = "end";
 
 /**
- * A script that answers in parts, by the functions `part NAME COMMAND…`, `checked NAME COMMAND…` (with the exit code),
- * `value NAME TEXT`, `file NAME PATH`, and `frame NAME STATE` for a part whose bytes follow. Each command runs in a
- * subshell.
+ * Wraps a script, which prints parts with `part NAME COMMAND…`, `checked NAME COMMAND…` (adds the exit code), `value
+ * NAME TEXT`, `file NAME PATH` and `frame NAME STATE` (only the header). Each command runs in a subshell.
  */
 export const withFramedOutput = (
   body: string,
@@ -29,21 +26,19 @@ file() { if [ ! -e "$2" ]; then frame "$1" absent
 ${body}
 ); printf '\\n%s ${endOfAnswer}' "$mark"; } | base64 -w0; echo`;
 
-/** Runs two lists of parts at the same time. The second one's output waits in a pipe, so the order stays the same. */
+/** Runs two scripts in parallel. The second script's output waits in a pipe, so the order of the parts is stable. */
 export const sideBySide = (first: string, second: string): string =>
   `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
 
-/** One part of an answer. */
 export interface OutputPart {
-  /** Exit code; or why there is no text. */
+  /** The exit code, or the reason why the part has no content. */
   readonly state: number | "absent" | "large" | "unreadable" | "script";
   readonly bytes: Uint8Array;
 }
 
-/** A part's bytes as UTF-8; empty without the part. */
 export const partUtf8 = (part: OutputPart | undefined): string => Buffer.from(part?.bytes ?? []).toString("utf8");
 
-/** The parts in their order; a name may repeat. Empty for an answer that is not understood or was cut off. */
+/** Returns the parts in order, including repeated names. Returns no parts if the output is malformed or truncated. */
 export function parseFramesInOrder(stdout: string): (readonly [name: string, part: OutputPart])[] {
   for (const line of stdout.split("\n")) {
     const [mark, answer] = markedIn(line);
@@ -54,13 +49,13 @@ export function parseFramesInOrder(stdout: string): (readonly [name: string, par
   return [];
 }
 
-/** By name; of several parts with one name the last. */
+/** Returns the parts by name. If a name is repeated, the last part wins. */
 export const parseFramedOutput = (stdout: string): ReadonlyMap<string, OutputPart> =>
   new Map(parseFramesInOrder(stdout));
 
-/** The answer's mark, and its bytes behind that; no mark for a line that is something else. */
+/** Decodes a line into its marker and the remaining bytes. The marker is undefined if the line is not framed output. */
 function markedIn(line: string): [mark: string | undefined, answer: Buffer] {
-  // the mark alone, 36 bytes: the whole line may be too long for a regular expression
+  // Only the 36-byte marker is matched, because the whole line may be too long for a regular expression.
   const head = Buffer.from(line.slice(0, 48), "base64").toString("latin1");
   if (!/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(head)) return [undefined, Buffer.alloc(0)];
   return [head, Buffer.from(line, "base64").subarray(36)];
@@ -76,14 +71,14 @@ function piecesOf(answer: Buffer, by: Buffer): Buffer[] {
   return pieces;
 }
 
-/** `name state`, a newline, bytes. */
+/** Parses one frame, which consists of `name state`, a newline, and the content. */
 function partIn(piece: Buffer): [string, OutputPart][] {
   const end = piece.indexOf("\n");
   const [name = "", state = ""] = piece.subarray(0, Math.max(end, 0)).toString("utf8").split(" ");
   return name === "" || state === "" ? [] : [[name, partFrom(state, piece.subarray(end + 1))]];
 }
 
-/** A checked part carries its exit code behind its output, as `::N`. */
+/** A `checked` part has its exit code after its output, as `::N`. */
 function partFrom(state: string, bytes: Buffer): OutputPart {
   if (state === "absent" || state === "large" || state === "unreadable" || state === "script") return { state, bytes };
   if (state !== "checked")

@@ -9,9 +9,9 @@ import { parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 export interface HostsFileFacts {
   /** Empty if the host has no such file. */
   readonly file: FileFacts;
-  /** Why the file must not be edited: `cloud-init manages it`. */
+  /** The reason why the file must not be edited, such as `cloud-init manages it`. */
   readonly readOnly?: string;
-  /** This program runs on that host, and resolves names with that file. */
+  /** Set if this program runs on that host, and so depends on the file to resolve names. */
   readonly isThisMachine?: true;
 }
 
@@ -23,14 +23,14 @@ export interface SearchedHostsFile extends HostsFileFacts {
 export interface HostsCleanupFacts {
   /** The retired hosts whose entries may be deleted now. */
   readonly ready: readonly string[];
-  /** The retired hosts whose entries have to wait, with the reason. */
+  /** The retired hosts whose entries cannot be deleted yet, each with the reason. */
   readonly held: Readonly<Record<string, string>>;
-  /** By declared host. */
+  /** Keyed by declared host name. */
   readonly files: Readonly<Record<string, SearchedHostsFile | Unreachable>>;
 }
 
 export interface RestorableHostsFile extends HostsFileFacts {
-  /** The kept copies that refer to a returning master, the newest first. */
+  /** The copies from earlier runs that mention a master that is being restored, newest first. */
   readonly copies: readonly string[];
 }
 
@@ -41,10 +41,7 @@ const reasonsByFinding: Readonly<Record<string, string>> = {
   immutable: "it is immutable",
 };
 
-/**
- * With `manage_etc_hosts: localhost`, cloud-init only maintains the host's own line.
- * @param root a prefix of all paths, for tests
- */
+/** `manage_etc_hosts: localhost` is allowed, as cloud-init then writes only the host's own line. Tests set `root`. */
 export const hostsFileScript = (root = ""): string =>
   withFramedOutput(`${sh`root=${root}`}
 real=$(readlink -f -- "$root${hostsFilePath}")
@@ -60,7 +57,7 @@ owner() {
   else case $(lsattr -d -- "$real" 2>/dev/null | cut -d ' ' -f 1) in *i*) echo immutable ;; esac; fi; }
 part owner owner`);
 
-/** Configuration managers mark the files and blocks that they write with a comment. The first match counts. */
+/** Configuration management tools mark the files and blocks that they write with a comment. The first match wins. */
 const managersByComment: readonly (readonly [comment: RegExp, manager: string])[] = [
   [/manage_etc_hosts|cloud-init/i, "cloud-init"],
   [/ansible[ _]managed|(?:managed|generated) by ansible/i, "Ansible"],
@@ -70,7 +67,7 @@ const managersByComment: readonly (readonly [comment: RegExp, manager: string])[
   [/cfengine|vagrant-hostmanager|managed by|do not edit|auto-?generated|automatically generated/i, "another program"],
 ];
 
-/** Why the comments of the file forbid an edit; undefined if they do not. */
+/** Returns a reason not to edit the file if a comment says that another tool manages it, and otherwise undefined. */
 export function findManagerComment(text: string): string | undefined {
   const comments = text.split("\n").filter((line) =>
     line
@@ -82,7 +79,7 @@ export function findManagerComment(text: string): string | undefined {
   return manager && `a comment in it says that ${manager} manages it`;
 }
 
-/** @param ownMachineId of the machine that runs this program */
+/** @param ownMachineId the id of the machine that runs this program */
 export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
   const parts = parseFramedOutput(stdout);
   const [hosts, resolved] = [parts.get("hosts"), partWord(parts.get("path"))];

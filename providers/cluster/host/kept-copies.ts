@@ -1,30 +1,30 @@
-/** Extra facts for adopting a cluster that names an undeclared master. */
+/** Reads the `.before-<run>` copies that earlier runs made of the files they edited on a host. */
 import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { MasterFacts } from "../master/facts.ts";
 import { partText } from "./facts.ts";
 import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
 
-/** A load balancer's file as an earlier run of ours found it. */
+/** A copy of a load balancer's file, made before an earlier run edited it. */
 export interface KeptFile extends FileFacts {
-  /** When it was kept: seconds since the epoch, by that host's clock. */
+  /** When the copy was made, in seconds since the epoch by the host's clock. */
   readonly at: number;
-  /** Names of the hosts that this run retired, according to the load balancer's journal. */
+  /** The names of the hosts that the run retired, according to the load balancer's journal. */
   readonly left?: readonly string[];
 }
 
-/** The run that kept a copy, by its name; undefined: it is none of ours. */
+/** Extracts the run id from a copy's file name. Returns undefined if this program did not make the copy. */
 export const runThatKept = ({ path }: Pick<KeptFile, "path">): string | undefined =>
   /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
 
 export interface UndeclaredFacts {
-  /** The hosts themselves, where they could be asked. */
+  /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
-  /** Load balancer → the newest kept copy of each of its files. */
+  /** The newest copy of each configuration file, keyed by load balancer. */
   readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
 }
 
-/** Reads the newest copy that is kept beside each of these files. */
+/** Reads the newest copy of each of these files. */
 export const keptProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
 ${paths
@@ -37,7 +37,6 @@ ${paths
   )
   .join("")}`);
 
-/** What `keptProbe` found. */
 export function keptFacts(stdout: string): KeptFile[] {
   const parts = parseFramedOutput(stdout);
   return [...parts].flatMap(([name, part]) => {
@@ -47,10 +46,10 @@ export function keptFacts(stdout: string): KeptFile[] {
   });
 }
 
-/** Different copies of one file that are read, and hosts that are asked at the same time. */
+/** The maximum number of distinct copies to read per file, and of hosts to query in parallel. */
 export const [mostCopies, askedAtOnce] = [8, 20];
 
-/** A copy has the time at which its text was written. @param words an extended regular expression */
+/** Reads the newest copies that match `pattern`, an extended regex. A copy keeps its original's modification time. */
 export const keptTextsProbe = (paths: readonly string[], words: string): string =>
   withFramedOutput(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |

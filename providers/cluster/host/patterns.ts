@@ -1,24 +1,23 @@
-/** Patterns that find a host in a text, understood alike by `grep -iE` and JavaScript. */
+/** Regular expressions that find a host in a text. They work the same in `grep -iE` and in JavaScript. */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 
-/** What is looked for of one host. */
 export interface HostPatterns {
-  /** Its name and addresses as whole words: `10.0.0.21` is not `10.0.0.210`, nor `a.b` `x.a.b` or `a.b.c`. */
+  /** Matches the name and addresses as whole words: `10.0.0.21` does not match `10.0.0.210`, nor `a.b` `x.a.b`. */
   readonly whole: string;
-  /** The same, and its name without the domain: for `/etc/hosts` and leases. */
+  /** Like `whole`, but also matches the name without its domain. Used for `/etc/hosts` and leases. */
   readonly short: string;
 }
 
-/** A word must not touch one of these, nor a `\` that escapes more of a name, as in corsAllowedOrigins. */
+/** A match must not be adjacent to one of these, or to a `\` that continues a name, as in corsAllowedOrigins. */
 const nameCharacters = "A-Za-z0-9_.";
 const before = `(^|[^${nameCharacters}\\\\-]|\\\\[nrt])`;
 const behind = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\\\\($|[^.-]))`;
-// the colons of an IPv6 address are its own; one that ends a YAML key is not
+// A colon next to an IPv6 address continues the address, unless it ends a YAML key.
 const before6 = `(^|[^${nameCharacters}:\\\\-]|\\\\[nrt])`;
 const behind6 = `($|[^${nameCharacters}:\\\\-]|[.]($|[^${nameCharacters}\\\\-])|:($|[^0-9A-Fa-f:])|\\\\($|[^.-]))`;
 
-/** Bare characters of a word; `.` and `-` also behind a backslash, as in the expressions of corsAllowedOrigins. */
+/** Escapes a word for a regex. `.` and `-` also match after a backslash, as in corsAllowedOrigins. */
 const escaped = (word: string): string =>
   word.replace(/[^A-Za-z0-9_:]/g, (c) =>
     c === "-" ? "\\\\?-" : c === "\\" ? "\\\\" : c === "^" ? "\\^" : `\\\\?[${c}]`,
@@ -42,17 +41,17 @@ export function hostPatterns(
   return { whole: all(rest), short: all(isUnique ? [...rest, short] : rest) };
 }
 
-/** For a host that stays and only leaves etcd: its name or address in front of one of etcd's ports. */
+/** For a host that leaves only etcd: matches its name or address followed by an etcd port. */
 export function memberPatterns(name: string, addresses: readonly string[]): HostPatterns {
   const plain = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
   const url = `${before}(${plain.map(escaped).join("|")})]?:23(79|80)($|[^0-9])`;
   return { whole: url, short: url };
 }
 
-/** A line that only comments names nobody: the search on the hosts leaves it out, and so does `linesNaming`. */
+/** Matches comment lines, which both the search on the hosts and `linesNaming` ignore. */
 export const commentPattern = "^[[:space:]]*[#;!]";
 
-/** Numbers, from 1, of the lines that name the host. */
+/** Returns the 1-based numbers of the lines that match the host's pattern. */
 export function linesNaming(text: string, word: string): number[] {
   const named = new RegExp(word, "i");
   return text.split("\n").flatMap((line, n) => (named.test(line) && !/^\s*[#;!]/.test(line) ? [n + 1] : []));

@@ -6,46 +6,45 @@ import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { InventoryFacts } from "./facts.ts";
 
-/** What it said of an edit: that it agrees, what else would change, or why it was not asked. */
+/** Ansible's verdict on an edit: it agrees, it found an unexpected difference, or it could not be queried. */
 export type AnsibleAnswer = (
   { readonly agrees: true } | { readonly difference: string } | { readonly unanswered: string }
 ) & {
-  /** The hosts that the edit puts back; absent: it takes hosts out. */
+  /** The hosts that the edit restores. Undefined if the edit only removes hosts. */
   readonly back?: readonly string[];
-  /** The edit that puts hosts back also takes others out. A difference is about those that come back. */
+  /** Set if the edit also removes other hosts. `difference` then refers to the restored hosts. */
   readonly alsoOut?: true;
 };
 
-/** The hosts that may be different. */
+/** The hosts that the edit is expected to change. */
 export interface ExpectedHosts {
-  /** Under every name. */
+  /** All names under which the inventory lists them. */
   readonly names: ReadonlySet<string>;
-  /** They come back; else they leave. */
+  /** True if the hosts are restored, and false if they are removed. */
   readonly back: boolean;
-  /** Those among them that only leave `[etcd]`. */
+  /** The hosts that leave only the `[etcd]` group. */
   readonly onlyEtcd?: ReadonlySet<string>;
-  /** Those among them that keep another role, each with the groups that it keeps for that. */
+  /** The hosts that keep another role, each with the groups that it stays in. */
   readonly keeps?: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** Seconds for one answer. */
+/** In seconds. */
 export const ansibleTimeout = 60;
 
-/** A file as it is and as it will be; its ending says how it is read. */
+/** A file's content before and after the edit. Ansible selects a parser by the extension of `path`. */
 export interface FileBeforeAndAfter {
   readonly path: string;
   readonly before: Buffer;
   readonly after: Buffer;
 }
 
-/** What the script reads. */
+/** Builds the stdin for `ansibleCheckScript`. */
 export const ansibleCheckInput = (files: readonly FileBeforeAndAfter[]): Buffer =>
   Buffer.concat([...files.map(({ before }) => before), ...files.map(({ after }) => after)]);
 
 /**
- * Ansible gets copies that are not executable, only the plugins that read files, an empty configuration, and no
- * variables beside them. So nothing of the inventory is run, and no vault password is needed unless the file itself has
- * a secret.
+ * Ansible gets non-executable copies, only the yaml and ini plugins, an empty configuration, and no variable files. As
+ * a result, no inventory code runs, and a vault password is needed only if the file itself contains a secret.
  */
 export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string {
   const names = files.map(({ path }, at) => `${at}-hosts${/\.[A-Za-z0-9]+$/.exec(path)?.[0] ?? ""}`);
@@ -81,7 +80,6 @@ export function readAnsibleAnswer(stdout: string, expected: ExpectedHosts): Ansi
   return difference === undefined ? { agrees: true } : { difference };
 }
 
-/** Group → hosts and children; the variables of every host. */
 interface AnsibleInventoryList {
   readonly groups: ReadonlyMap<string, { readonly hosts: readonly string[]; readonly children: readonly string[] }>;
   readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
@@ -144,7 +142,7 @@ function unexpectedDifference(
   return undefined;
 }
 
-/** How many times the groups list them. */
+/** Counts how often these hosts appear in all groups. */
 const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
   sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);
 
@@ -152,6 +150,6 @@ export interface AnsibleCheck {
   readonly inventory: InventoryFacts;
   readonly edits: readonly FileReplacement[];
   readonly expected: ExpectedHosts;
-  /** Earlier answers of this run; the new one is added. */
+  /** A cache of Ansible's output during this run. `compareInAnsible` adds to it. */
   readonly known: Map<string, string>;
 }

@@ -1,4 +1,4 @@
-/** The inventory and the log-in that Ansible takes on this machine when it is told none. */
+/** Finds the inventory and the SSH login settings that Ansible would use by default on this machine. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -17,16 +17,16 @@ import { maxFileBytes } from "../host/framed-output.ts";
 
 export interface AnsibleSurroundings {
   readonly environment: Environment;
-  /** Where pulumi runs: the checkout. */
+  /** The project folder, in which pulumi runs. */
   readonly folder: string;
   readonly home: string;
-  /** `/etc/ansible`. */
+  /** Normally `/etc/ansible`. */
   readonly system: string;
 }
 
 export interface DefaultInventory {
   readonly path: string;
-  /** How it was found, for people. */
+  /** How the inventory was found, in words for the user. */
   readonly through: string;
 }
 
@@ -38,8 +38,8 @@ const surroundingsOfProcess = (): AnsibleSurroundings => ({
 });
 
 /**
- * Searches as Ansible does, and takes the first: ANSIBLE_INVENTORY, ANSIBLE_CONFIG, then `ansible.cfg` in the checkout
- * (unless everybody may write there), the home, the system. @throws Refusal unless it names one path
+ * Searches in Ansible's order: ANSIBLE_INVENTORY, ANSIBLE_CONFIG, and then `ansible.cfg` in the project folder (unless
+ * it is world-writable), the home folder and /etc/ansible. @throws Refusal unless the setting is a single path
  */
 export function defaultInventory(surroundings: AnsibleSurroundings = surroundingsOfProcess()): DefaultInventory {
   const locate = (value: string, from: string, source: string): string => {
@@ -62,7 +62,7 @@ export function defaultInventory(surroundings: AnsibleSurroundings = surrounding
     : { path: locate(value, dirname(config), config), through: `which ${config} names${besides}` };
 }
 
-/** Where Ansible may be run for an inventory: here, or near it. */
+/** Lists the folders from which Ansible is likely to be run for this inventory. */
 export const foldersNear = (inventory: string): string[] => [
   process.cwd(),
   inventory,
@@ -70,10 +70,7 @@ export const foldersNear = (inventory: string): string[] => [
   dirname(dirname(inventory)),
 ];
 
-/**
- * From the environment and `ansible.cfg`, as if Ansible ran in the first of these folders that has the file.
- * @throws Refusal
- */
+/** Reads the login settings from the environment, and from `ansible.cfg` near the inventory. @throws Refusal */
 export function defaultLogIn(inventory: string): Map<string, string> {
   const surroundings = surroundingsOfProcess();
   const hasOwn = (folder: string): boolean => folder !== surroundings.system && existsSync(join(folder, "ansible.cfg"));

@@ -1,4 +1,4 @@
-/** Reads an inventory on its machine, with the variables beside it. */
+/** Collects the facts of an inventory (files, variables, git state, earlier copies), and checks edits with Ansible. */
 import { homedir } from "node:os";
 import { type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Variables, noVarsFiles } from "../../formats/inventory/model/inventory.ts";
@@ -32,9 +32,9 @@ import { gitProbe, readGitFacts } from "./git.ts";
 import { ansibleVariablesScript, environmentAsInput, readAnsibleVariables } from "./variables/ansible.ts";
 
 /**
- * Never throws. Ansible is asked only where there are files of variables, and again only when a file has changed.
- * @param words see `inventoryProbe`
- * @param like the texts of an earlier look
+ * Never throws. Runs Ansible only if there are variable files, and runs it again only after a file has changed.
+ * @param pattern see `inventoryProbe`
+ * @param previous the result of an earlier probe, which is reused if the files are unchanged
  */
 export async function askForInventory(
   machine: ScriptRunner,
@@ -62,7 +62,7 @@ function askForVariables(machine: ScriptRunner, path: string): Promise<Map<strin
   return queryHost(machine, script, options, readAnsibleVariables);
 }
 
-/** If git does not answer, the inventory counts as outside any work tree. Never throws. */
+/** If git fails, the inventory is treated as not being in a repository. Never throws. */
 export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
@@ -72,7 +72,7 @@ export async function askGit(facts: InventoryFacts, home = homedir()): Promise<I
   return "unreachable" in answer ? facts : withGitFacts(facts, answer);
 }
 
-/** Without an answer there are no copies. Never throws. */
+/** Returns the facts unchanged if the copies cannot be read. Never throws. */
 export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
   const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * maxFileBytes };
   const read = await queryHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));
@@ -96,7 +96,7 @@ export async function compareInAnsible(
   const options = { what: "asking ansible-inventory", deadline: 2 * ansibleTimeout + 20, stdin, limit: 256 * 2 ** 20 };
   const stdout = known.get(question) ?? (await machine.ask(script, options)).stdout;
   const answer = readAnsibleAnswer(stdout, expected);
-  // a time-out, or a program that was missing, may be over
+  // Failures, such as a timeout or a missing program, may be temporary, so they are not cached.
   if ("agrees" in answer) known.set(question, stdout);
   return answer;
 }

@@ -1,4 +1,4 @@
-/** How an inventory, a file or a folder of files, is looked at on its machine, and what the answer says. */
+/** The script that reads an inventory (a file or a folder) on its machine, and the parser of its output. */
 import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
 import { firstContentLine, inventoryForm } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
@@ -15,54 +15,52 @@ import { identityProbe } from "../host/probe.ts";
 import type { GitFacts } from "./git.ts";
 import { variableFilesProbe, variablesBeside } from "./variables/files.ts";
 
-/** One file of an inventory. */
 export interface InventoryFileFacts extends FileFacts {
-  /** The file itself where `path` is a link. */
+  /** The resolved path, which differs from `path` if that is a link. */
   readonly real?: string;
-  /** Names of the copies that earlier runs kept beside it, the newest first. */
+  /** The names of the copies that earlier runs made next to the file, newest first. */
   readonly kept?: readonly string[];
-  /** The newest of these copies, read where a declared master is missing. */
+  /** The content of the newest copies. They are read only if a declared master is missing from the inventory. */
   readonly former?: readonly FileFacts[];
-  /** Where it is in a git work tree of this machine. */
+  /** Set if the file is in a local git work tree. */
   readonly git?: GitFacts;
 }
 
-/** The files of an inventory, with what they say, and what else belongs to it. */
 export interface InventoryFacts {
-  /** A file, or all that Ansible reads of a folder. */
+  /** The inventory file, or all files that Ansible reads from the inventory folder. */
   readonly texts: InventoryTexts<InventoryFileFacts>;
-  /** Its folder, where that is the inventory. */
+  /** Set if the inventory is a folder. */
   readonly folder?: string;
-  /** How it was found, where it is not configured. */
+  /** How the inventory was found, if it is not configured. */
   readonly through?: string;
-  /** Scripts of the folder, which Ansible runs for more hosts. */
+  /** The dynamic inventory scripts in the folder. */
   readonly scripts?: readonly string[];
-  /** Files of the folder that Ansible does not read. */
+  /** The files in the folder that Ansible does not read. */
   readonly notRead?: readonly string[];
-  /** Files that a bare Ansible passes over, and openshift-ansible's playbooks read. */
+  /** The files that Ansible ignores by default, but that openshift-ansible's playbooks read. */
   readonly strays?: readonly InventoryFileFacts[];
-  /** Some of these that are too large or may not be read. */
+  /** Files like those in `strays` that are too large or unreadable. */
   readonly unseen?: readonly string[];
-  /** Full paths of the files and folders in `host_vars`, beside the inventory and beside the playbooks. */
+  /** The full paths of the entries in `host_vars`, next to the inventory and next to the playbooks. */
   readonly hostVars?: readonly string[];
-  /** The same of those that retirements moved aside, the last moved first. */
+  /** The full paths of the `host_vars` entries that retirements moved aside, most recent first. */
   readonly varsAside?: readonly string[];
-  /** Files in `host_vars` and `group_vars` there that name a host that leaves, with the lines, from 1. */
+  /** The files in `host_vars` and `group_vars` that mention a retiring host, with 1-based line numbers. */
   readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];
 }
 
-/** Files of a folder that are still taken, and bytes of all of them together. */
+/** The limits for an inventory folder: the number of files, and their total size. */
 const mostFiles = 100;
 const mostBytes = 4 * maxFileBytes;
-/** Bytes of all strays together. */
+/** The limit for the total size of the files that only openshift-ansible's playbooks read. */
 const mostOfStrays = maxFileBytes;
-/** Files of variables that are searched in one place. */
+/** The maximum number of variable files to search in each location. */
 const mostVars = 500;
 
-/** All files of an inventory, in Ansible's order; see `strays` for what else openshift-ansible reads. */
+/** Returns the inventory's files in Ansible's order, without the `strays` that only openshift-ansible reads. */
 export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFileFacts[] => texts.files;
 
-/** The same facts with what git says of each file of `editableFiles`. */
+/** @param git the git state of each file, in the order of `editableFiles` */
 export function withGitFacts(facts: InventoryFacts, git: readonly (GitFacts | undefined)[]): InventoryFacts {
   const of = (at: number) => {
     const facts = git[at];
@@ -73,21 +71,20 @@ export function withGitFacts(facts: InventoryFacts, git: readonly (GitFacts | un
   return { ...facts, texts: new InventoryTexts(files, facts.texts), ...(strays && { strays }) };
 }
 
-/** Every file that a retirement may edit. */
+/** Returns every file that a retirement may edit. */
 export const editableFiles = (facts: InventoryFacts): readonly InventoryFileFacts[] => [
   ...inventoryFiles(facts),
   ...(facts.strays ?? []),
 ];
 
-/** What the administrator called it: the file, or the folder. */
+/** Returns the path of the inventory as the administrator gave it, which is a file or a folder. */
 export const inventoryPlace = ({ folder, texts }: InventoryFacts): string => folder ?? texts.files[0]?.path ?? "";
 
 /**
- * Looks at an inventory, as Ansible 2.6 to 2.14 take a folder: by name, bytewise, folders within too, without hidden
- * names, `host_vars`, `group_vars`, `vars_plugins` and the endings that `inventory_ignore_extensions` has by default.
- * openshift-ansible 3.11 has a shorter list of endings in its `ansible.cfg`: files that only its playbooks read are
- * strays. Reads only.
- * @param words regular expression that the files of variables beside it are searched for; empty: they are not searched
+ * Reads an inventory without changing it. A folder is read as in Ansible 2.6 to 2.14: recursively, in byte order, and
+ * without hidden files, `host_vars`, `group_vars`, `vars_plugins` and the default `inventory_ignore_extensions`.
+ * openshift-ansible 3.11 ignores fewer extensions; the extra files that it reads are reported as `strays`.
+ * @param pattern a regular expression to search for in the variable files; if empty, they are not searched
  */
 export const inventoryProbe = (path: string, words = ""): string =>
   withFramedOutput(`${identityProbe}
@@ -131,10 +128,10 @@ if [ -d "$root" ]; then beside=\${root%/}; else beside=$(dirname -- "$root"); fi
 ${variableFilesProbe}
 ${words === "" ? "" : besideProbe(words)}`);
 
-/** Where openshift-ansible's package puts its playbooks: Ansible reads variables beside a playbook too. */
+/** The playbook folders of the openshift-ansible package. Ansible also reads variables next to a playbook. */
 const playbooks = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/openshift-ansible/playbooks"];
 
-/** Finds the numbers of the lines that name a leaving host. */
+/** Lists the `host_vars` entries, and the lines in variable files that mention a retiring host. */
 const besideProbe = (words: string): string => `
 for dir in "$beside" ${playbooks.join(" ")}; do
   for entry in "$dir/host_vars"/*; do [ ! -e "$entry" ] || value hostvars "$entry"; done
@@ -148,8 +145,8 @@ done
 `;
 
 /**
- * What the probe found at `path`, or why that cannot be edited.
- * @param like the texts of an earlier look, which are not read again if they are the same
+ * Parses the output of `inventoryProbe`, or returns the reason why the inventory cannot be edited.
+ * @param previous the result of an earlier probe, which is reused if the files are unchanged
  */
 export function inventoryFacts(stdout: string, path: string, like?: InventoryTexts): InventoryFacts | Unreachable {
   const all = parseFramesInOrder(stdout);
@@ -208,7 +205,7 @@ const inventoryFileFacts = (
   return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
 };
 
-/** An unreadable stray is noted; it does not make the inventory unreadable. */
+/** An unreadable file here is only reported. It does not make the whole inventory unreadable. */
 function straysIn(parts: ReadonlyMap<string, OutputPart>) {
   const strays: InventoryFileFacts[] = [];
   const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
@@ -226,7 +223,7 @@ function straysIn(parts: ReadonlyMap<string, OutputPart>) {
   return { strays, scripts, notRead, unseen };
 }
 
-/** A key, a certificate or no text at all: Ansible says that it cannot be read, and goes on with the others. */
+/** Detects a key, a certificate or a binary file. Ansible warns about such a file and continues with the others. */
 const isForeign = (part: OutputPart): boolean =>
   part.bytes.subarray(0, 8000).includes(0) || firstContentLine(partUtf8(part).slice(0, 8000)).startsWith("-----BEGIN ");
 
@@ -235,14 +232,13 @@ function mentionOf(text: string): NonNullable<InventoryFacts["named"]>[number][]
   return path === "" ? [] : [{ path, lines: lines.split(",").filter(Boolean).map(Number) }];
 }
 
-/** The paths in `host_vars` that belong to one of these hosts. */
 export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet<string>): string[] =>
   hostVars.filter((path) => {
     const name = path.slice(path.lastIndexOf("/") + 1);
     return names.has(name) || names.has(name.replace(/\.(?:ya?ml|json)$/, ""));
   });
 
-/** Where variables that were moved aside stood before. */
+/** Returns the original path of a `host_vars` entry that was moved aside. */
 export const placeOfHostVars = (aside: string): string => aside.replace(/\/[^/]+(\/[^/]+)$/, "$1");
 
 const notReadInWords = (notRead: readonly string[]): string =>
@@ -264,14 +260,14 @@ function fileFlaw(path: string, part: OutputPart | undefined): string | undefine
 }
 
 /**
- * `hosts.before-213301-a1b2c3.cfg`, the next of one run `….2.cfg`: neither Ansible's own settings nor those of
- * openshift-ansible read them in a folder. Earlier releases had `.orig`, no ending, or a number behind it.
+ * Matches copies such as `hosts.before-213301-a1b2c3.cfg`, or `….2.cfg` for a second copy in one run. Both Ansible and
+ * openshift-ansible ignore `.cfg` files. Earlier releases used `.orig`, no extension, or a trailing number.
  */
 const keptCopyEnding = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
-/** A copy that this program kept. */
+/** Checks whether a file is a copy that this program made before an edit. */
 export const isKeptCopy = (name: string): boolean => keptCopyEnding.test(name);
 
-/** From lines of seconds and path, sorted. */
+/** Extracts the file names of the copies from lines of the form `timestamp path`, keeping their order. */
 const keptCopiesIn = (real: string, text: string): string[] =>
   text
     .split("\n")
@@ -279,10 +275,9 @@ const keptCopiesIn = (real: string, text: string): string[] =>
     .filter((path) => path.startsWith(real) && keptCopyEnding.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
-/** So many kept copies of each file are read when a declared master is missing. */
+/** How many copies of each file are read if a declared master is missing from the inventory. */
 const mostCopiesRead = 8;
 
-/** Reads the newest kept copies of all files. */
 export const keptCopiesProbe = (facts: InventoryFacts): string =>
   withFramedOutput(
     newestCopiesOf(facts)
@@ -290,7 +285,7 @@ export const keptCopiesProbe = (facts: InventoryFacts): string =>
       .join("\n"),
   );
 
-/** The same facts with the copies that `keptCopiesProbe` read. */
+/** Adds the copies from the output of `keptCopiesProbe` to the facts. */
 export function withKeptCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
   const parts = parseFramedOutput(stdout);
   const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {
@@ -313,7 +308,7 @@ const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: 
     )
     .map((file, at) => ({ ...file, at: `former:${at}` }));
 
-/** The kept copies of a file that are removed when another one is kept: full paths, the oldest last. */
+/** Returns the full paths of the old copies to delete when a new copy is made, oldest last. */
 export function surplusCopies({ path, real = path, kept = [] }: InventoryFileFacts, keep: number): string[] {
   const folder = real.slice(0, real.lastIndexOf("/") + 1);
   return kept.slice(Math.max(0, keep - 1)).map((name) => folder + name);

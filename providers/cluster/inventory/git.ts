@@ -1,19 +1,18 @@
-/** An inventory's files in a git work tree: how they stand there, and how an edit is committed. */
+/** Reads the git state of inventory files, and commits edits to them. */
 import { sh } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 
-/** How a file stands in its work tree. */
 export interface GitFacts {
-  /** The work tree's folder. */
+  /** The root folder of the work tree. */
   readonly top: string;
   readonly state: "clean" | "changed" | "untracked";
-  /** The committed content of a file that has changed since. */
+  /** The file's content at HEAD. Set only if the file has uncommitted changes. */
   readonly head?: Uint8Array;
 }
 
 const git = "git --literal-pathspecs -C";
 
-/** @param home where git's own configuration is looked for */
+/** @param home the folder that contains the user's git configuration */
 export const gitProbe = (paths: readonly string[], home: string): string =>
   withFramedOutput(`command -v git >/dev/null 2>&1 || exit 0
 ${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
@@ -44,12 +43,12 @@ export function readGitFacts(stdout: string, count: number): (GitFacts | undefin
 
 export interface InventoryCommit {
   readonly top: string;
-  /** Full paths: exactly these, whatever else is staged. */
+  /** The full paths to commit. Other staged files are not committed. */
   readonly paths: readonly string[];
   readonly message: string;
 }
 
-/** Git's own author, hooks and signature apply. Nothing left to commit is success. @param home as with `gitProbe` */
+/** Uses the author, hooks and signing from the git configuration in `home`. Succeeds if there is nothing to commit. */
 export const commitScript = ({ top, paths, message }: InventoryCommit, home: string): string => sh`
 export HOME=${home} GIT_TERMINAL_PROMPT=0 GIT_EDITOR=:
 so() { git --literal-pathspecs -C ${top} diff --quiet HEAD -- ${paths}; }

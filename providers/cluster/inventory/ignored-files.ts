@@ -1,6 +1,6 @@
 /**
- * Files of an inventory's folder that a bare Ansible passes over by their ending (`hosts.bak`, `masters.txt`), and that
- * openshift-ansible's playbooks read, since its own `ansible.cfg` has a shorter `inventory_ignore_extensions`.
+ * Handles inventory files that Ansible ignores by default because of their extension (`hosts.bak`, `masters.txt`).
+ * openshift-ansible's playbooks do read them, because its `ansible.cfg` has a shorter `inventory_ignore_extensions`.
  */
 import type { EditedInventories, FileEdit, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { readInventory } from "../../formats/inventory/file.ts";
@@ -12,13 +12,12 @@ import { escapeControls, truncatedList, quote } from "../../formats/text/quote.t
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
 
-/** A backup stays what it is: somebody may want to go back to it. */
+/** Backup files are never edited, because the administrator may want to restore them. */
 const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
 
 /**
- * `editInventories` for all that either configuration reads: what is left must be right for both. `after` is what a
- * bare Ansible reads then.
- * @throws Refusal as that does, and with the command that moves aside what names a leaving host and is not to be edited
+ * Like `editInventories`, but the result must be correct for both Ansible configurations. `after` is the default one's.
+ * @throws Refusal also if a file lists a retiring host and cannot be edited; the message has a command to rename it
  */
 export function editFolder(
   facts: InventoryFacts,
@@ -27,7 +26,7 @@ export function editFolder(
 ): EditedInventories {
   const files = inventoryFiles(facts);
   const ofInventory = facts.texts.edited(leaving, firsts);
-  // copies that earlier releases kept only give a note
+  // Copies made by earlier releases only cause a note.
   const strays = straysNaming(facts, leaving).filter(({ path }) => !isKeptCopy(path));
   if (strays.length === 0) return ofInventory;
   const fixed = strays.filter((file) => isBackup(file) || !readAsAnsible(file).isWhole);
@@ -60,7 +59,7 @@ const strayRefusal = (files: readonly NamedText[], leaving: readonly LeavingIden
 
 const escapedPaths = (paths: readonly string[]): string => paths.map((path) => escapeControls(path)).join(", ");
 
-/** The command that gives files an ending which no configuration reads. */
+/** Returns the command that appends `.cfg` to these files, so that both configurations ignore them. */
 export const renameCommand = (paths: readonly string[]): string => {
   const [only = ""] = paths;
   return paths.length === 1
@@ -68,7 +67,7 @@ export const renameCommand = (paths: readonly string[]): string => {
     : `for f in ${paths.map(quote).join(" ")}; do mv -n -- "$f" "$f.cfg"; done`;
 };
 
-/** Strays that list one of these hosts, by whatever name. */
+/** Finds the ignored files that list one of these hosts under any of its names. */
 function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
   const { strays = [] } = facts;
   if (strays.length === 0 || hosts.length === 0) return [];
@@ -96,7 +95,7 @@ function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]):
   return strays.filter((file) => readAsAnsible(file).hosts.some((entry) => matchers.some((isMeant) => isMeant(entry))));
 }
 
-/** Each stray that lists hosts, with the hosts that only openshift-ansible's playbooks would see. */
+/** Returns each ignored file that lists hosts. `alone` has the hosts that only openshift-ansible's playbooks see. */
 export function straysWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
   const known = new Set(facts.texts.read().resolved.hosts.keys());
   return (facts.strays ?? []).flatMap((file) => {
@@ -105,7 +104,7 @@ export function straysWithHosts(facts: InventoryFacts): { path: string; alone: s
   });
 }
 
-/** What Ansible takes from a file; from a malformed INI file, the hosts above the bad line. */
+/** Parses a file as Ansible does. From a malformed INI file, it returns the hosts above the invalid line. */
 function readAsAnsible({ path, text }: NamedText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
   const form = inventoryForm({ path, text });
   const lines = text.split("\n");

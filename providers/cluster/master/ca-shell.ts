@@ -1,14 +1,14 @@
-/** The shell by which the probe and the hand-over look at a certificate authority. */
+/** Shell functions that inspect a CA. The master probe and the CA transfer both use them. */
 
-/** The most bytes and files of `ca` and `generated_certs` together; openshift-ansible makes a few dozen files. */
+/** The limits for `ca` and `generated_certs` together. openshift-ansible creates only a few dozen files. */
 export const largestTree = 64 * 1024 * 1024;
 const mostFiles = 5000;
 
 /**
- * `sum FILE` prints a file's sha256. `tree FOLDER` prints the digest of `ca` and `generated_certs` in it: sha256 over a
- * line `<sha256>  <path>` for each regular file, sorted bytewise by path (LC_ALL=C); `links` when anything but files
- * and folders is in them, `large` when they are larger than is handed over. sha256sum escapes names with a newline or a
- * backslash: where there is one, it gets each file by its standard input.
+ * `sum FILE` prints a file's SHA-256. `tree FOLDER` prints one digest of its `ca` and `generated_certs`: the SHA-256 of
+ * the lines `<sha256>  <path>` for all regular files, in byte order. It prints `links` instead if there is anything but
+ * files and folders, and `large` above the limits. sha256sum escapes names that contain a newline or a backslash, so if
+ * such a name exists, each file is hashed through stdin.
  */
 export const digestShell = String.raw`sum() { h=$(sha256sum <"$1") && printf %s "${"$"}{h%% *}"; }
 tree() { ( cd "$1" || exit 1; set --
@@ -21,9 +21,9 @@ tree() { ( cd "$1" || exit 1; set --
   find "$@" -type f -print0 | sort -z | xargs -0 -r sh -c 'for f; do h=$(sha256sum <"$f") || exit 255; printf "%s  %s\n" "${"$"}{h%% *}" "$f"; done' sh | sha256sum | cut -c 1-64 ) }`;
 
 /**
- * `authority` prints a line for each place of a CA: path and text of its serial, sha256 of its ca.crt and of the first
- * certificate in it, whether its key is there, and the digest of what a hand-over copies; `-` for what is missing.
- * `trust` prints the hashes of the files that the cluster trusts, and of each certificate in them.
+ * `authority` prints one line for each CA: the path and content of its serial file, the hashes of ca.crt and of its
+ * first certificate, whether the key exists, and the digest of the files to transfer. Missing values are `-`.
+ * `trust` prints the hashes of the CA files that the cluster trusts, and of each certificate in them.
  */
 export const authorityShell = String.raw`${digestShell}
 pem() { h=$(awk -v n="$2" '/-----BEGIN CERTIFICATE-----/ { k++ } k == n { sub(/\r$/, ""); print } k == n && /-----END CERTIFICATE-----/ { exit }' "$1" | sha256sum); p=${"$"}{h%% *}; }

@@ -1,7 +1,7 @@
 /**
- * The scripts of a hand-over. The source packs the authority; the target unpacks it beside its place, compares it,
- * signs a throw-away certificate with it, and only then installs it. On failure nothing is changed, and the last line
- * on stderr says why. Keys stay in 0700 folders and out of every argument.
+ * The scripts that transfer a CA to another master, their summary for the plan, and the details of each CA. The target
+ * extracts the CA into a temporary folder, checks its digest, and signs a test certificate before installing it. A
+ * failure changes nothing, and the last line on stderr has the reason. Keys stay in 0700 folders and out of arguments.
  */
 import type { Role } from "../../formats/roles.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
@@ -11,7 +11,7 @@ import { tarAttributesShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { digestShell } from "./ca-shell.ts";
 
-/** Packs those of the names that exist. Hard links become files: openshift-ansible links ca.crt elsewhere. */
+/** Archives the paths that exist. Hard links are stored as files, because openshift-ansible hard-links ca.crt. */
 export function packAuthority(folder: string, names: readonly string[]): string {
   return [
     sh`set -u; cd ${folder} || exit 1
@@ -25,22 +25,22 @@ done
   ].join("\n");
 }
 
-/** What comes by standard input: a tar archive, of which only `members` are unpacked. */
+/** Describes the tar archive that arrives on stdin. Only `members` are extracted. */
 export interface DeliveredArchive {
   readonly members: readonly string[];
-  /** The archive's folder that holds the authority, without slashes around it; "." for the top. */
+  /** The folder in the archive that contains the CA, without leading or trailing slashes. "." is the top level. */
   readonly root: string;
   readonly gzip: boolean;
-  /** See AuthorityFacts: what was read is what must arrive. */
+  /** The digest that was read on the source (see `AuthorityFacts`). The extracted files must match it. */
   readonly digest: string;
-  /** Names what is kept: `ca.before-<run>`. */
+  /** The run id, which is used in the name of the old copy: `ca.before-<run>`. */
   readonly run: string;
 }
 
 /**
- * Installs `generated_certs`, then `ca`, and prints their digest. The serial comes last, so that after a kill the next
- * run sees none or an older one, and does it again.
- * @param options.folder /etc/etcd; the ca.crt in it is what the cluster trusts
+ * Installs `generated_certs` and then `ca`, and prints their digest. The serial file is installed last, so that after
+ * an interruption the next run finds it missing or outdated, and repeats the transfer.
+ * @param options.folder normally /etc/etcd; it contains the ca.crt that the cluster trusts
  */
 export function takeEtcdAuthority(options: DeliveredArchive & { folder: string }): string {
   return [
@@ -80,7 +80,7 @@ printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
   ].join("\n");
 }
 
-/** Puts a folder that is not there yet into another one. */
+/** Installs a folder inside `folder`, unless it already exists there. */
 export function takeFolder(options: Omit<DeliveredArchive, "digest"> & { folder: string; name: string }): string {
   return [
     prepareScratch(options),
@@ -94,7 +94,7 @@ flush "$folder"`,
   ].join("\n");
 }
 
-/** What is needed to prove an authority. */
+/** Prepares for the test signature, which needs openssl and the trusted ca.crt. */
 const prepareProof = (options: Omit<DeliveredArchive, "digest"> & { folder: string }): string =>
   [
     prepareScratch(options),
@@ -103,7 +103,7 @@ const prepareProof = (options: Omit<DeliveredArchive, "digest"> & { folder: stri
 mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
   ].join("\n");
 
-/** Makes a scratch folder inside the target, so that moves are atomic; first removes those of killed runs. */
+/** Creates a temporary folder inside the target, so that moves are atomic. First removes those left by killed runs. */
 function prepareScratch(options: Omit<DeliveredArchive, "digest"> & { folder: string }): string {
   return [
     sh`set -u; umask 077
@@ -124,7 +124,7 @@ keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
   ].join("\n");
 }
 
-/** Refuses symbolic links, which could lead out of the folder. Hard links cannot: tar resolves them inside it. */
+/** Rejects symbolic links, which could point outside the folder. Hard links are safe, as tar resolves them inside it. */
 const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
   [
     sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
@@ -133,7 +133,7 @@ const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
 [ -z "$odd" ] || die "the archive holds something that is no file and no folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
   ].join("\n");
 
-/** A throw-away key and request, with a configuration of their own: openssl's may be missing, or ask questions. */
+/** Creates a temporary key and request. It uses its own configuration, as openssl's default may be missing or prompt. */
 const makeRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
 HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
 name=openshift-masters-proof-$run
@@ -144,8 +144,8 @@ prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/n
   openssl x509 -in certificate -noout -subject 2>/dev/null | grep -qF -- "$name" && [ "$(openssl x509 -in certificate -noout -pubkey)" = "$(openssl req -in request -noout -pubkey)" ] || die "what it signed is not what was asked for"; }`;
 
 /**
- * As openshift-ansible signs: `openssl ca` with the authority's own openssl.cnf, but on copies of index and serial. A
- * section that comes again adds to the first one and its values win, so that no path in the file counts.
+ * Signs as openshift-ansible does, with `openssl ca` and the CA's openssl.cnf, but on copies of the index and serial.
+ * The CA's section is appended a second time, which overrides all the paths in the original file.
  */
 const proveEtcdAuthority = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
 if [ -f "$new/ca/openssl.cnf" ]; then
@@ -163,7 +163,7 @@ else
 fi
 prove`;
 
-/** The CA's certificate and key are on every master; what was handed over is its serial. */
+/** Every master already has the CA's certificate and key, so only the serial was transferred. */
 const proveOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
 serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"

@@ -1,4 +1,4 @@
-/** Reads the certificates of a PEM file on a host. The file may hold a private key too, which stays there. */
+/** Reads the certificates of a PEM file on a host. Any private key in the file stays on the host. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { certificatesOfFile, expiryOf } from "./certificates.ts";
 
@@ -11,22 +11,22 @@ export interface CertificateSummary {
   readonly expires: number;
 }
 
-/** The kubelet's links to the certificates that it uses. */
+/** The symbolic links to the kubelet's current certificates. */
 export const kubeletCertificatePaths = {
   client: "/etc/origin/node/certificates/kubelet-client-current.pem",
   server: "/etc/origin/node/certificates/kubelet-server-current.pem",
 } as const;
 
-/** A bundle of all public CAs has about 150. */
+/** For comparison, a bundle of all public CAs has about 150 certificates. */
 const mostPerBundle = 500;
 
-/** `only_certificates` is a filter. Any other PEM block ends a certificate, even one that lacks its last line. */
+/** `only_certificates` filters stdin. It stops at any other PEM block, even if a certificate has no END line. */
 export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${mostPerBundle} }
   on { print substr($0, 1, 16384) } /-----END / { on = 0 }'; }`;
 
 const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
 
-/** Leaves out what cannot be parsed. */
+/** Skips certificates that cannot be parsed. */
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
   certificatesOfFile(pem)
     .slice(0, mostPerBundle)

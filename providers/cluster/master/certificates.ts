@@ -1,4 +1,4 @@
-/** The expiry and names of a master's certificates. A process runs on with an expired one, but cannot restart. */
+/** Reads the expiry dates and names of a master's certificates. A process cannot restart with an expired one. */
 
 import { X509Certificate } from "node:crypto";
 import { memoizeRecent } from "../../formats/collections.ts";
@@ -7,19 +7,18 @@ import { sha256Hex } from "../../formats/text/sha256.ts";
 
 export interface CertificateFacts {
   readonly path: string;
-  /** Seconds since the epoch; of several certificates in one file the latest; undefined when none can be read. */
+  /** The latest expiry date in the file, in seconds since the epoch. Undefined if no certificate can be read. */
   readonly ends: number | undefined;
-  /** Names and addresses that the API's own one is valid for; absent for the others. */
+  /** The names and addresses that the certificate is valid for. Set only for the API's serving certificate. */
   readonly names?: readonly string[];
 }
 
-/** What the API shows to whoever connects, unless its configuration names another file. */
+/** The API's serving certificate, unless master-config.yaml specifies another file. */
 export const apiCertificatePath = "/etc/origin/master/master.server.crt";
 
-/** Where openshift-ansible puts etcd's. */
 export const etcdCertificatePaths = ["peer", "server", "ca"].map((name) => `/etc/etcd/${name}.crt`);
 
-/** What API and controllers read when they start, as far as it is there. */
+/** The certificates that the API and the controllers read at startup. Not all of them exist on every master. */
 const masterCertificatePaths = [
   "ca",
   "master.server",
@@ -31,12 +30,11 @@ const masterCertificatePaths = [
 
 export const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
 
-/** At most so many certificates of one file are looked at. */
 const mostPerFile = 20;
 
 /**
- * `certificates` prints each file's path and certificates; but for a CA's bundle, only the first. They are parsed here:
- * an openssl for each would cost a busy host more than all other questions.
+ * `certificates` prints each file's path and first certificate, or up to `maxPerFile` certificates for a CA bundle.
+ * They are parsed locally, because one openssl call per file would take longer than the rest of the probe.
  */
 export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do [ ! -f "$f" ] || set -- "$@" "$f"; done
   [ $# != 0 ] || return 0
@@ -44,7 +42,7 @@ export const certificatesShell = `certificates() { set --; for f in ${certificat
   awk 'FNR == 1 { print FILENAME; k = 0; most = FILENAME ~ /\\/ca\\.crt$/ ? ${mostPerFile} : 1 }
     /-----BEGIN CERTIFICATE-----/ { k++; on = k <= most } on { print substr($0, 1, 200) } /-----END CERTIFICATE-----/ { on = 0 }' "$@"; }`;
 
-/** Reads what `certificates` printed; other lines are left out. */
+/** Parses the output of the shell function `certificates`. Other lines are ignored. */
 export function certificateFacts(text: string): CertificateFacts[] {
   const byPath = new Map<string, string[]>();
   let current: string[] | undefined;
@@ -60,7 +58,7 @@ export function certificateFacts(text: string): CertificateFacts[] {
   });
 }
 
-/** The same of files that were read whole. */
+/** Like `certificateFacts`, but for files whose full content is available. */
 export function certificateFactsOf(files: readonly Pick<FileFacts, "path" | "text">[]): CertificateFacts[] {
   const printed = files.map(({ path, text }) => [
     path,
@@ -69,7 +67,7 @@ export function certificateFactsOf(files: readonly Pick<FileFacts, "path" | "tex
   return certificateFacts(printed.flat().join("\n"));
 }
 
-/** sha256 of a file and of each certificate in it, as a host's `trust` prints them. */
+/** Returns the SHA-256 of a file and of each certificate in it, as the shell function `trust` prints them. */
 export function trustedHashes(file: FileFacts | undefined): string[] {
   if (file === undefined) return [];
   const each = certificatesIn(file.text).map((pem) => sha256Hex(`${pem.replaceAll("\r\n", "\n")}\n`));
@@ -79,7 +77,7 @@ export function trustedHashes(file: FileFacts | undefined): string[] {
 const certificatesIn = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
-/** Those that can be read, in their order. */
+/** Skips certificates that cannot be parsed. */
 export const certificatesOfFile = (text: string): X509Certificate[] =>
   certificatesIn(text).flatMap((pem) => readCertificate(pem) ?? []);
 
@@ -99,6 +97,6 @@ export function expiryOf({ validTo }: X509Certificate): number | undefined {
   return Number.isNaN(at) ? undefined : at / 1000;
 }
 
-/** Subject alternative names; 3.11's clients go by them alone. What is no plain name or address is left out. */
+/** Returns the valid DNS and IP subject alternative names. The clients of 3.11 check only these names. */
 const subjectNames = ({ subjectAltName = "" }: X509Certificate): string[] =>
   subjectAltName.split(", ").flatMap((entry) => /^(?:DNS|IP Address):([\w*.:-]{1,253})$/.exec(entry)?.[1] ?? []);

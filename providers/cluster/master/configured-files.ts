@@ -1,13 +1,12 @@
-/** What must be the same on all masters, and the files in master-config.yaml that belong to each item. */
+/** Lists the items that must be the same on all masters, and finds their files in master-config.yaml. */
 import { mapValues } from "../../formats/collections.ts";
 import { parseMasterSettings } from "../../formats/master-config.ts";
 import { masterPaths } from "../paths.ts";
 
-/** Absolute paths. */
 export interface ItemFiles {
-  /** Their certificates are public, and are read. */
+  /** The absolute paths of certificate files. They are public, so their content is read. */
   readonly certificates: readonly string[];
-  /** Only a hash of these leaves the host. */
+  /** The absolute paths of secret files. Only their hashes leave the host. */
   readonly secrets: readonly string[];
 }
 
@@ -17,10 +16,10 @@ export interface ConfiguredFiles {
   readonly proxyClient: ItemFiles;
 }
 
-/** Limits the work on a host, whatever the file says. */
+/** Limits the work on a host, however many files the configuration lists. */
 const mostFilesPerSetting = 100;
 
-/** The values at a path of keys. Lists on the way are searched item by item. */
+/** Returns the values at a path of keys. Any list along the path is searched item by item. */
 function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
   if (Array.isArray(value)) return value.flatMap((item) => valuesAt(item, keys));
   const [key, ...rest] = keys;
@@ -37,7 +36,7 @@ const configFolder = masterPaths.masterFolder;
 
 const apiArguments = "kubernetesMasterConfig.apiServerArguments";
 
-/** For a file that every master has, openshift-ansible's name is taken if the setting is missing. */
+/** If a setting is missing for a file that every master has, openshift-ansible's default file name is used. */
 export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
   const settings = parseMasterSettings(masterConfig);
   const paths = (keys: string | readonly string[], ...usual: readonly string[]): string[] => {
@@ -101,7 +100,7 @@ export function allConfiguredFiles({ items, proxyClient }: ConfiguredFiles): Ite
 
 interface ComparedItem {
   readonly title: string;
-  /** Set if a difference breaks the cluster: what fails then. */
+  /** What fails if the masters differ. Undefined if a difference does not break the cluster. */
   readonly harm?: string;
 }
 

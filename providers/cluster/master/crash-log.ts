@@ -1,12 +1,12 @@
-/** Explains why a restarted API does not answer: its last log lines, and the kubelet's back-off. */
+/** Finds out why a restarted API does not respond, from its last log lines and the kubelet's restart back-offs. */
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
 import { nodeServiceUnits } from "../paths.ts";
 
-/** Lines of its log that are looked through: a container that cannot start says why at its end. */
+/** Only the end of the log is searched, because a container that cannot start logs the reason last. */
 const linesOfLog = 20;
 
-/** Prints the end of the newest API container's log: by `master-logs`, else docker, else the kubelet's file. */
+/** Prints the end of the newest API container's log, using `master-logs`, docker, or the kubelet's log file. */
 export const lastWordsScript = `{
 if [ -x /usr/local/bin/master-logs ]; then timeout 15 /usr/local/bin/master-logs api api --tail ${linesOfLog}
 elif id=$(timeout 10 docker ps -a -l -q --filter label=io.kubernetes.container.name=api 2>/dev/null) && [ -n "$id" ]; then timeout 10 docker logs --tail ${linesOfLog} "$id"
@@ -16,10 +16,10 @@ else
 fi
 } 2>&1 | tail -c 65536`;
 
-/** From the surest sign of why it ended to a mere complaint; klog begins its lines with F or E and the date. */
+/** Error patterns, the most reliable first. klog starts fatal and error lines with F or E and the date. */
 const errorSigns = [/^F\d{4} |\bpanic: /, /\b(?:fatal|invalid|error|failed|cannot|could not)\b/i, /^E\d{4} /];
 
-/** The log's last error with its continuation line, or else its last line. */
+/** Returns the log's last error with its continuation line, or the last line if there is no error. */
 export function lastWordsIn(log: string): string {
   const all = lastLines(log, linesOfLog).filter((line) => line.trim() !== "");
   const errorAt = errorSigns.map((sign) => all.findLastIndex((line) => sign.test(line))).find((at) => at >= 0);
@@ -29,7 +29,7 @@ export function lastWordsIn(log: string): string {
   return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 
-/** The first message is news, and then each error that differs in more than times and process ids. */
+/** Reports the first message, and after that only errors that differ in more than timestamps and process ids. */
 export const isNews = (words: string, previous: string): boolean =>
   words !== "" &&
   (previous === "" ||
@@ -39,18 +39,18 @@ const withoutNumbers = (words: string): string => words.replace(/\d+/g, "");
 
 export interface RestartRequest {
   readonly method: "new pod" | "master-restart";
-  /** When it was made, in seconds since the epoch by the host's clock. */
+  /** When the restart was requested, in seconds since the epoch by the host's clock. */
   readonly time: number;
-  /** What `master-restart` has reported. */
+  /** The output of `master-restart`. */
   readonly remark: string;
 }
 
-/** Prints the back-offs of the API's container that the kubelet has logged since then. */
+/** Prints the restart back-offs of the API container that the kubelet has logged since the given time. */
 export const backOffsScript = (since: number): string =>
   sh`timeout 10 journalctl -q --no-pager -o cat --since ${`@${since}`} ${nodeServiceUnits.flatMap((unit) => ["-u", unit])} 2>/dev/null |
 grep -aioE 'back-off [0-9ms]+ restarting failed container=api pod=master-api-' | cut -d ' ' -f 2 | uniq | tail -n 20`;
 
-/** In seconds, in the order in which they occurred. */
+/** Returns the back-off durations in seconds, oldest first. */
 export const parseBackOffs = (stdout: string): number[] =>
   stdout.split("\n", 20).flatMap((line) => {
     const [, minutes = "0", seconds] = /^(?:(\d{1,2})m)?(\d{1,3})s$/.exec(line) ?? [];
@@ -61,5 +61,5 @@ export const parseBackOffs = (stdout: string): number[] =>
 export const hasCrashed = ({ method }: RestartRequest, backOffs: readonly number[]): boolean =>
   backOffs.length > (method === "master-restart" ? 1 : 0);
 
-/** A fatal error of klog, or a panic of Go. */
+/** Detects a fatal klog message or a Go panic. */
 export const isFatal = (logLine: string): boolean => /^F\d{4} |\bpanic: /.test(logLine);

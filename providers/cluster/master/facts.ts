@@ -1,4 +1,4 @@
-/** Reads the output of `masterProbe` and `nodeProbe`. Only its form is checked here; Preflight judges the rest. */
+/** Parses the output of `masterProbe` and `nodeProbe`. Only the format is checked here; Preflight checks the values. */
 import { usualApiPort } from "../../formats/addresses.ts";
 import { filterKeys, sumOf } from "../../formats/collections.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
@@ -42,7 +42,7 @@ import {
 import { type CertificateFacts, certificateFacts } from "./certificates.ts";
 import { restartRequestedAt } from "./restart-annotation.ts";
 
-/** A process that listens on a port; `since` in seconds since the epoch, 0 when the host cannot tell. */
+/** A process that listens on a port. `since` is its start time in seconds since the epoch, or 0 if unknown. */
 interface Listener {
   readonly port: number;
   readonly since: number;
@@ -50,7 +50,7 @@ interface Listener {
 
 export interface EtcdFacts {
   readonly via: EtcdctlVia;
-  /** Version of the etcdctl there, which need not be etcd's own; empty: unknown. */
+  /** The version of etcdctl, which may differ from the version of etcd. Empty if unknown. */
   readonly etcdctl: string;
   readonly members: readonly ListedMember[];
   /** The status of this host's own member. */
@@ -58,21 +58,21 @@ export interface EtcdFacts {
   readonly healthy: boolean;
   readonly detail: string;
   readonly alarms: readonly { memberId: string; alarm: string }[];
-  /** Keys exist in the v2 store. */
+  /** Whether the v2 store has any keys. */
   readonly v2: boolean;
 }
 
-/** One place of a certificate authority. */
+/** One copy of a CA on a host. */
 export interface AuthorityFacts {
-  /** Its serial's file: OpenShift's `ca.serial.txt`, or `etcd/ca/serial` below /etc or /etc/origin/master/etc. */
+  /** The path of the serial file: `ca.serial.txt`, or `etcd/ca/serial` under /etc or /etc/origin/master/etc. */
   readonly path: string;
-  /** Hexadecimal, unless the file is damaged; safe to show. */
+  /** Hexadecimal, unless the file is damaged. Escaped for display. */
   readonly serial: string;
-  /** sha256 of its ca.crt, and of the first certificate in it if that differs; empty without the file. */
+  /** The SHA-256 of ca.crt, and of its first certificate if that differs. Empty if the file is missing. */
   readonly certificate: readonly string[];
-  /** Its ca.key is there. */
+  /** Whether ca.key exists. */
   readonly key: boolean;
-  /** sha256 of what a hand-over copies; `links`, `large` or "" say why there is none. */
+  /** The SHA-256 of the files that a transfer copies. `links`, `large` or "" if it could not be computed. */
   readonly digest: string;
 }
 
@@ -85,43 +85,42 @@ export interface MasterFacts {
     readonly flanneld?: FileFacts;
     readonly manifest?: FileFacts;
   };
-  /** Texts of the static pods' manifests, the disabled ones too. */
+  /** The content of the static pod manifests, including the disabled ones. */
   readonly manifests: readonly string[];
   /** Files that cannot be edited, with the reason. */
   readonly unreadable: readonly string[];
   readonly pods: readonly string[];
   readonly disabledPods: readonly string[];
-  /** /var/lib/etcd/member is there. */
+  /** Whether /var/lib/etcd/member exists. */
   readonly etcdData: boolean;
-  /** The lines of the file of finished operations; absent without any. */
+  /** The lines of the file that records finished operations. Undefined if there are none. */
   readonly finished?: readonly string[];
   readonly configChanged: number;
-  /** The etcd URLs that the running API has read, if master-config.yaml was edited since without a restart. */
+  /** The etcd URLs that the running API uses. Set only if master-config.yaml was edited without a restart. */
   readonly apiEtcdUrls?: readonly string[];
-  /** When a run last told the kubelet to replace the API's pod; absent if none did. */
+  /** When a run last asked the kubelet to replace the API pod. Undefined if no run has done so. */
   readonly restartRequested?: number;
   readonly listeners: readonly Listener[];
   readonly nodeService: ServiceFacts | undefined;
-  /** Absent without such a unit. */
+  /** Undefined if the host has no etcd systemd unit. */
   readonly etcdService?: ServiceFacts;
   readonly flanneld: ServiceFacts | undefined;
-  /** Bytes; undefined when the host cannot tell. */
+  /** The free space in the backup folder, in bytes. Undefined if it could not be determined. */
   readonly freeForBackup: number | undefined;
   readonly backupNeed: number;
-  /** The places of certificate authorities that are here. */
+  /** The CAs on this host. */
   readonly authority: readonly AuthorityFacts[];
-  /** Folders of other signers that are here. */
+  /** The folders of other CAs on this host, such as the CA for logging. */
   readonly signers: readonly string[];
-  /** sha256 of each trusted ca.crt, and of each certificate in it; empty without the file. */
+  /** The SHA-256 of each trusted ca.crt, and of each certificate in it. Empty if the file is missing. */
   readonly trust: { readonly openshift: readonly string[]; readonly etcd: readonly string[] };
-  /** openssl is there, to prove a certificate authority by. */
+  /** Whether openssl is installed. It is needed to verify a transferred CA. */
   readonly openssl: boolean;
-  /** Etcd's certificates on this master; none without openssl. */
+  /** The etcd and master certificates on this host. */
   readonly certificates: readonly CertificateFacts[];
   readonly readiness: Readiness;
-  /** Where its API listens. */
   readonly apiPort: number;
-  /** Undefined when etcd could not be asked: `etcdSeen` says why. */
+  /** Undefined if etcd could not be queried. `etcdSeen` then has the reason. */
   readonly etcd: EtcdFacts | undefined;
   readonly etcdSeen: string;
 }
@@ -132,28 +131,26 @@ export interface NodeFacts {
   readonly flanneld: ServiceFacts | undefined;
 }
 
-/** Its etcd is a service that runs, or would at the next boot. */
+/** Checks whether etcd is a systemd service that is running or enabled. */
 export const hasEtcdService = ({ etcdService }: MasterFacts): boolean =>
   etcdService !== undefined && (etcdService.active || etcdService.enabled);
 
-/** Its etcd runs, or is started again and again. */
+/** Checks whether etcd is running, or is configured to run and may be crash-looping. */
 export const runsEtcd = (facts: MasterFacts): boolean =>
   hasEtcdService(facts) ||
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
-/** Controllers listen whether they lead or not. A host without `ss` lists no ports, so its manifest has to do. */
+/** Controllers listen even when they are not the leader. Without `ss` no ports are known, so the manifest decides. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
   const listsPorts = listeners.length > 0 || !readiness.ready;
   const isListening = listeners.some(({ port }) => port === controllersPod.port);
   return pods.includes(controllersPod.manifest) && (!listsPorts || isListening);
 }
 
-/** The manifest is in `disabled/`, and not in the kubelet's directory too. */
 export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
   disabledPods.includes(manifest) && !pods.includes(manifest);
 
-/** The manifest of etcd's static pod is there, in its place or disabled. */
 export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
   [...pods, ...disabledPods].includes(etcdPod.manifest);
 
@@ -161,12 +158,12 @@ export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
 export const etcdConfReader = (facts: MasterFacts): ConfReader =>
   facts.etcdService !== undefined && !hasEtcdManifest(facts) ? "systemd" : "shell";
 
-/** Facts from `masterProbe`; a missing or malformed part leaves its facts empty. */
+/** Parses the output of `masterProbe`. If a part is missing or malformed, its facts are empty. */
 export function masterFacts(stdout: string): MasterFacts {
   const parts = parseFramedOutput(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
   const [free = "", ...used] = partLines(parts.get("free"));
-  // found by the percentage behind it, since a mount point may have blanks in its name
+  // The column is located by the percentage after it, because a mount point's name may contain spaces.
   const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(free) ?? [];
   const wanted = {
     etcdConf: file("etcd.conf", masterPaths.etcdConf),
@@ -228,7 +225,7 @@ export function masterFacts(stdout: string): MasterFacts {
 
 const sha256 = /^[0-9a-f]{64}$/;
 
-/** `path serial sha256 sha256 key digest`, `-` for what is not there. */
+/** Parses the line `path serial sha256 sha256 key digest`, in which `-` means a missing value. */
 function readAuthority(line: string): AuthorityFacts[] {
   const [path = "", serial = "", file = "", first = "", key, digest = ""] = line.split(" ");
   if (!path.startsWith("/")) return [];
@@ -257,7 +254,7 @@ function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | u
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
     return { etcd: undefined, seen: "neither etcdctl nor master-exec nor oc is there" };
   const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
-  // master-exec exits 0 without a pod: what counts is that the output is the one expected
+  // master-exec exits with 0 even if the pod is missing, so the output is checked too.
   if (list === undefined) return { etcd: undefined, seen: "nothing listens on port 2379" };
   if (list.state !== 0 || !partText(list).includes(", ")) return { etcd: undefined, seen: summarizePart(list) };
   try {
@@ -268,7 +265,7 @@ function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | u
         etcdctl: /^etcdctl version: (\d+\.\d+\.\d+)/m.exec(partText(parts.get("etcdctl")))?.[1] ?? "",
         members: parseMembers(partText(list)),
         status: status?.state === 0 ? parseEndpointStatus(jsonListIn(partText(status)))[0] : undefined,
-        // alarms that cannot be listed are not the same as none
+        // If the alarms cannot be listed, the member is not considered healthy.
         healthy:
           health?.state === 0 &&
           endpoints.length > 0 &&
@@ -285,7 +282,6 @@ function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | u
   }
 }
 
-/** Facts from `nodeProbe`. */
 export function nodeFacts(stdout: string): NodeFacts {
   const parts = parseFramedOutput(stdout);
   return {
@@ -295,6 +291,6 @@ export function nodeFacts(stdout: string): NodeFacts {
   };
 }
 
-/** No master is set up there. */
+/** Checks whether the machine has neither master-config.yaml nor any control plane manifest. */
 export const isEmptyMachine = ({ files, pods, disabledPods }: MasterFacts): boolean =>
   files.masterConfig === undefined && ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));

@@ -1,22 +1,22 @@
-/** Plans what openshift-ansible does on a host before its node service first starts, and what is checked afterwards. */
+/** The commands that prepare a new machine for the first start of its node service, and the ports to check afterwards. */
 import { sh } from "../../formats/text/quote.ts";
 import { controllersPod, masterPaths } from "../paths.ts";
 
 export const reloadUnitsCommand = "systemctl daemon-reload";
-/** systemd carries out the queued job even if the SSH connection is lost. */
+/** With `--no-block`, systemd completes the restart even if the SSH connection is lost. */
 export const restartNetworkManagerCommand = "systemctl --no-block restart NetworkManager.service";
 
 export const firstStartScript = (commands: readonly string[]): string =>
   ["set -e", "exec 2>&1", ...commands].join("\n");
 
-/** All commands in their order, for the plan. */
+/** Lists all commands in order, for display in the plan. */
 export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStart): string[] => [
   reloadUnitsCommand,
   ...(restartsNetworkManager ? [`${restartNetworkManagerCommand}   # if it is active; then reconnect`] : []),
   ...commands,
 ];
 
-/** Ports that a master can run without, and what needs each. */
+/** Ports that a master can run without, each with the feature that needs it. */
 export const secondaryPorts = [
   { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
   { port: controllersPod.port, use: "metrics of its controllers" },
@@ -25,25 +25,25 @@ export const secondaryPorts = [
 
 export const clusterDnsName = "kubernetes.default.svc.cluster.local";
 
-/** What is done on a new machine before its node service starts. */
+/** The steps that openshift-ansible would run on a new machine before its node service starts. */
 export interface FirstStart {
-  /** Only if NetworkManager is active. Its dispatcher script then points /etc/resolv.conf at dnsmasq. */
+  /** Applies only if NetworkManager is active. Its dispatcher script then points /etc/resolv.conf at dnsmasq. */
   readonly restartsNetworkManager: boolean;
-  /** They apply the restored files. They test for each file, since a resumed run no longer reads the archive. */
+  /** Commands that apply the restored files. Each tests for its file, as a resumed run does not read the archive. */
   readonly commands: readonly string[];
-  /** A master that must be able to reach these ports. */
+  /** A master that must be able to reach `ports` on the new machine. */
   readonly from: string;
   readonly ports: readonly number[];
 }
 
 export const notePrefix = "note: ";
 
-/** The control plane works without this command, so its failure is only reported. */
+/** Reports a failure as a note and continues. Used for commands that the control plane can run without. */
 const orNote = (command: string, note: string): string => `${command} || ${sh`echo ${notePrefix + note}`}`;
 
 const ifRunning = (unit: string): string => sh`! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
 
-/** A unit that is not installed, or masked, is skipped. */
+/** Skips a unit that is masked or not installed. */
 const startIfConfigured = (path: string, unit: string, verb: "start" | "restart"): string =>
   orNote(
     sh`[ ! -e ${path} ] || [ "$(systemctl show -p LoadState ${unit})" != LoadState=loaded ] || { systemctl enable ${unit} && systemctl ${verb} ${unit}; }`,
@@ -55,7 +55,7 @@ const selinuxBooleans = [
   ...["virt_use_fusefs", "virt_sandbox_use_fusefs"],
 ];
 
-/** getsebool prints another name for an alias, and nothing for a boolean that the policy lacks; both are skipped. */
+/** Skips SELinux booleans that are aliases (getsebool prints another name) or are not in the policy. */
 const setBooleans = orNote(
   sh`! selinuxenabled 2>/dev/null || { on=$(for name in ${selinuxBooleans} $([ ! -f /etc/origin/cloudprovider/azure.conf ] || echo virt_use_samba); do ! getsebool "$name" 2>/dev/null | grep -q "^$name " || echo "$name=on"; done); [ -z "$on" ] || setsebool -P $on; }`,
   `setsebool -P failed for ${selinuxBooleans.join(", ")}`,
@@ -67,7 +67,7 @@ const installKubeconfig = orNote(
   `${rootKubeconfig} could not be written`,
 );
 
-/** The container runtime comes last: reloading a firewall drops its rules. */
+/** The container runtime is restarted last, because reloading the firewall drops the runtime's rules. */
 export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! command -v update-ca-trust || update-ca-trust extract",
   "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",

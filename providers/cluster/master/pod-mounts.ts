@@ -1,19 +1,16 @@
-/**
- * The files that a master's static pods mount, and their images. Manifests are not trusted: only plain absolute paths
- * count.
- */
+/** Finds the host paths and images that static pods use. Manifests are not trusted, so each path is validated. */
 import { parseAllDocuments } from "yaml";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { isInVolumeFolder } from "../paths.ts";
 
 export interface PodMounts {
-  /** Absolute paths to be saved, sorted. */
+  /** The absolute paths to back up, sorted. */
   readonly saved: readonly string[];
-  /** Paths that are not, each with the reason: `/var/lib/etcd (etcd's data: the snapshot holds it)`. */
+  /** The skipped paths, each with the reason: `/var/lib/etcd (etcd's data: the snapshot holds it)`. */
   readonly leftOut: readonly string[];
 }
 
-/** Paths that no backup saves, and why; the first that fits counts. */
+/** Paths that are never backed up, with the reason. The first match wins, and an empty reason is an exception. */
 const notBackedUp: readonly [prefix: RegExp, why: string][] = [
   [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
@@ -24,7 +21,7 @@ const notBackedUp: readonly [prefix: RegExp, why: string][] = [
   [/^\/$/, "the whole file system"],
 ];
 
-/** @param manifests texts of static pod manifests; what is no YAML mounts nothing */
+/** @param manifests the content of static pod manifests; invalid YAML is ignored */
 export function mountsOf(manifests: readonly string[]): PodMounts {
   const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
   const judged = paths.map((path) => ({ path, why: reasonAgainst(path) }));
@@ -55,15 +52,14 @@ function hostPaths(manifest: string): string[] {
   }
 }
 
-/** The paths of `more` that lie outside all `paths`. */
+/** Returns the `candidates` that are not inside any of `paths`. */
 export const pathsBeyond = (paths: readonly string[], more: readonly string[]): string[] =>
   more.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
 
-/** The images that these manifests name, each once. */
 export function imagesOf(manifests: readonly string[]): string[] {
   const found = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);
   return [...new Set(found.map(([, image = ""]) => image))];
 }
 
-/** An image's name without its tag or digest. */
+/** Returns an image's name without its tag or digest. */
 export const repositoryOfImage = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");

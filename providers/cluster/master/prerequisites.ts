@@ -1,4 +1,4 @@
-/** What a new machine must have before it becomes a master: packages and images. Nothing of it is installed here. */
+/** Finds the packages and images that a new machine needs before it can become a master. Nothing is installed here. */
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { partLines, partWord } from "../host/facts.ts";
@@ -6,24 +6,24 @@ import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type ImageTool, imageShell, isImageName } from "./images.ts";
 
 export interface MachineLacks {
-  /** The commands that bring what it needs. */
+  /** The command that installs the missing packages. `images` has the commands that pull the missing images. */
   readonly packages: string | undefined;
   readonly images: readonly string[];
-  /** Missing images that are pulled by their tag, since no remaining master knows a digest. */
+  /** The missing images that are pulled by tag, because no remaining master knows their digest. */
   readonly withoutDigest?: readonly string[];
-  /** Names of the other packages that the old machine had. */
+  /** The names of packages that the old machine had and the new one lacks, but that are not required. */
   readonly otherPackages: readonly string[];
 }
 
 interface MissingSoftware extends Pick<MachineLacks, "packages" | "otherPackages"> {
   readonly tool: ImageTool;
-  /** Names, not commands. */
+  /** Image names, not pull commands. */
   readonly images: readonly string[];
 }
 
-/** These must have the version of the old machine. */
+/** These packages must have the same version as on the old machine. */
 const ofOpenShift = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|sdn-ovs))?$/;
-/** What node, network and volumes call, in any version. */
+/** Packages that the node, its network and its volumes need, in any version. */
 const calledPackages = new Set([
   ...["docker", "cri-o", "cri-tools", "containerd", "conntrack", "conntrack-tools", "dnsmasq", "flannel"],
   ...["iptables-services", "ceph-common", "glusterfs-fuse", "iscsi-initiator-utils", "nfs-utils"],
@@ -31,8 +31,8 @@ const calledPackages = new Set([
 ]);
 
 /**
- * Lists the packages as a backup does, and the images that are there. Reads only.
- * @param pod the kubelet's image for pod sandboxes; CRI-O ignores it, and uses the one in its own configuration
+ * Lists the installed packages in the same format as a backup, and those of the images that are present.
+ * @param pod the kubelet's pod sandbox image; CRI-O ignores it, and uses the image in its own configuration
  */
 export const machineProbe = (images: readonly string[], pod = ""): string =>
   withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
@@ -46,12 +46,12 @@ part images there "$@" "$sandbox"`);
 
 interface InstalledPackage {
   readonly name: string;
-  /** As the installer takes it in this very version. */
+  /** The argument that makes the installer install exactly this version. */
   readonly exact: string;
   readonly installer: "yum" | "apt-get";
 }
 
-/** Lines of `rpm -qa` or `dpkg-query -W`; other lines are left out. */
+/** Parses the output of `rpm -qa` or `dpkg-query -W`. Other lines are ignored. */
 const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
   lines.flatMap((line): InstalledPackage[] => {
     const [, deb, version = ""] = /^(\w[\w+.-]{0,200})(?::\w+)?\t([\w+.:~-]{1,200})\s*$/.exec(line) ?? [];
@@ -61,10 +61,7 @@ const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
     return name === "" ? [] : [{ name, exact, installer: "yum" }];
   });
 
-/**
- * @param listed packages.txt of the archive
- * @throws Refusal when the answer to `machineProbe` is not whole
- */
+/** @param packageList the archive's packages.txt @throws Refusal if the output of `machineProbe` is incomplete */
 export function parseMissing(stdout: string, listed: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");

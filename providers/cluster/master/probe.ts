@@ -1,4 +1,4 @@
-/** What is asked of a host in one go, as a script that answers in parts. */
+/** The read-only scripts that collect all facts of a master or a node in one SSH command. */
 import { quote } from "../../formats/text/quote.ts";
 import { etcdQuestions, etcdShell } from "../etcd/shell.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
@@ -8,8 +8,8 @@ import { authorityShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
 /**
- * Flannel's file and service, with the units that restart with it. `stale`: it was started before its file was written,
- * as a killed run leaves it.
+ * Reads flannel's file and unit. `stale` means that the unit started before the file was written, as after a killed
+ * run.
  */
 const flannelProbe = `
 file flanneld ${masterPaths.flanneld}
@@ -19,10 +19,7 @@ stale() { at=$(systemctl show -p ActiveEnterTimestamp flanneld.service | cut -d=
 part stale:flanneld stale
 `;
 
-/**
- * `started PORT…` prints `port pid start` for each port that somebody listens on, the start in seconds since the epoch;
- * `port 0 0` where ss names no process.
- */
+/** `started PORT…` prints `port pid start-time` for each listening port, or `port 0 0` if ss shows no process. */
 const listenersShell = String.raw`
 started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
   { at = $4; sub(/.*:/, "", at); for (i = 1; i <= n; i++) if (at == port[i]) {
@@ -33,8 +30,8 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
 `;
 
 /**
- * An edit that restarts no API keeps the file's modification time, and so does its kept copy. The API has read the first
- * such copy that was made after it started.
+ * Finds the master-config.yaml that the running API loaded. An edit without a restart preserves the modification time,
+ * as does the `.before-*` copy. The API loaded the content of the first such copy made after it started.
  */
 const configAtStartShell = `config=${masterPaths.masterConfig}
 since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
@@ -43,10 +40,10 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
   [ -z "$copy" ] || file config-at-start "$copy"; }`;
 
-/** Lines that the file of finished operations keeps. */
+/** The maximum number of lines in the file that records finished operations. */
 export const mostFinishedLines = 1000;
 
-/** Everything a master knows of itself: files, static pods, its etcd member, its API, its services. Reads only. */
+/** Reads a master's files, static pods, etcd member, API health and services. */
 export function masterProbe(options: { address: string; backupDirectory: string }): string {
   return withFramedOutput(`${identityProbe}${apiPortShell}${listenersShell}
 # a name server that is away must not hold up everything else
@@ -93,5 +90,5 @@ checked v2 e2 ls /
 fi`);
 }
 
-/** An application node: flannel's file and service. */
+/** Reads the identity of an application node, and flannel's file and service. */
 export const nodeProbe = (): string => withFramedOutput(`${identityProbe}${flannelProbe}`);

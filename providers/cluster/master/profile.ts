@@ -1,4 +1,4 @@
-/** What is read on a master to compare it with its peers. The hashes are kept in memory, and never shown or stored. */
+/** Reads what is needed to compare a master with the others. The hashes stay in memory, and are never shown or stored. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -10,20 +10,20 @@ import { imageShell } from "./images.ts";
 
 export interface ProfileQuery extends ItemFiles {
   readonly images: readonly string[];
-  /** These files, and all in these folders, are read from the archive that is going to restore them. */
+  /** These files and folders are read from the archive that will restore them, not from the host. */
   readonly restored?: { readonly archive: string; readonly paths: readonly string[] };
 }
 
-/** By path. A file that is missing has no entry. */
+/** Both records are keyed by path. A missing file has no entry. */
 export interface FileContents {
   readonly certificates: Readonly<Record<string, readonly CertificateSummary[]>>;
   readonly hashes: Readonly<Record<string, string>>;
 }
 
 export interface ProfileFacts extends FileContents {
-  /** The ids of the images that the host has, by their names. */
+  /** The ids of the images on the host, keyed by image name. */
   readonly images: Readonly<Record<string, string>>;
-  /** With its version; empty if rpm does not know it. */
+  /** The name and version of the node package. Empty if rpm does not list it. */
   readonly nodePackage: string;
 }
 
@@ -34,7 +34,7 @@ export interface MasterProfile extends ProfileFacts {
 /** The hash ignores what an editor may change: a byte order mark, comment lines and white space. */
 const secretHashShell = String.raw`hash_of() { sed -e '1s/^\xEF\xBB\xBF//' -e '/^[[:space:]]*#/d' <"$1" | tr -d ' \t\r\n' | sha256sum; }`;
 
-/** The same hash as on a host. */
+/** Computes the same hash as the shell function `hash_of`. */
 export function hashOfSecret(bytes: Buffer): string {
   const lines = bytes
     .toString("latin1")

@@ -1,6 +1,6 @@
 /**
- * The annotation that restarts a static pod. Any change of a manifest gives the pod a new UID, and the kubelet starts a
- * new pod at once. `master-restart` stops the container instead, which counts as a crash and is followed by a back-off.
+ * Restarts a static pod through an annotation. Any change to a manifest gives the pod a new UID, so the kubelet starts
+ * it at once. `master-restart` stops the container instead, which counts as a crash and causes a back-off.
  */
 import { type YAMLMap, isMap, isScalar, parseDocument } from "yaml";
 import { sortedKeysJson } from "../../formats/collections.ts";
@@ -11,14 +11,14 @@ export const apiManifestPath = `${masterPaths.pods}/apiserver.yaml`;
 
 export const restartAnnotation = "openshift-masters/restarted";
 
-/** The host's time in seconds since the epoch, then the run, so that no two restarts have the same value. */
+/** Combines the host's time in seconds since the epoch with the run id, so that each restart has a unique value. */
 export const restartValue = (time: number, run: string): string => `${time}-${run}`;
 
-/** When the last restart was requested, by the host's clock; 0 if never. */
+/** Returns when the last restart was requested, by the host's clock, or 0 if none was. */
 export const restartRequestedAt = (manifest: string): number =>
   Number(new RegExp(`^ +${restartAnnotation}: *["']?(\\d{1,12})-`, "m").exec(manifest)?.[1] ?? 0);
 
-/** Sets the annotation, and keeps every other byte. Undefined for a manifest that is not block-style YAML. */
+/** Sets the annotation, and preserves every other byte. Returns undefined if the manifest is not block-style YAML. */
 export function withRestartAnnotation(manifest: string, value: string): string | undefined {
   const document = parseDocument(manifest, { logLevel: "silent" });
   const metadata: unknown = document.errors.length === 0 ? document.get("metadata", true) : undefined;

@@ -1,54 +1,54 @@
-/** What is read for masters that come back, besides the facts of every look. */
+/** The additional facts that are collected for retired masters that are being restored. */
 import type { FileFacts, Unknown } from "../../formats/facts.ts";
 import type { MasterFacts } from "./facts.ts";
 import type { MachineLacks } from "./prerequisites.ts";
 
-/** Credentials that were destroyed on a host, and that an archive on this machine holds. */
+/** Credentials that were destroyed on a host, and that a local archive contains. */
 export interface ArchivedCredentials {
   readonly archive: string;
-  /** Absolute, on the host. */
+  /** Absolute paths on the host. */
   readonly paths: readonly string[];
-  /** Where it is among them. */
+  /** Set if master-config.yaml is among the destroyed files. */
   readonly masterConfig: FileFacts | undefined;
   readonly masterEnv?: FileFacts | undefined;
-  /** Kubeconfigs that are not put back, since their user or home folder is gone or has changed. */
+  /** Kubeconfigs that are not restored, because their user or home folder is gone or has changed. */
   readonly skipped?: readonly string[];
 }
 
-/** The copies that earlier runs kept on a host, as far as they name a master that comes back. */
+/** The file copies from earlier runs on a host that mention a master that is being restored. */
 export interface KeptTexts {
-  /** By the path of the file, the newest first. */
+  /** The content of the copies, newest first, keyed by the original file's path. */
   readonly texts: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The archive from which an empty machine gets a master's files. */
+/** The archive from which a master's files are restored to an empty machine. */
 export interface MasterArchive {
   readonly archive: string;
-  /** ISO, UTC. */
+  /** ISO 8601 timestamp in UTC. */
   readonly takenAt: string;
-  /** What is put back, absolute: files, and folders with all that is in them. */
+  /** The absolute paths to restore. Folders are restored with all their content. */
   readonly paths: readonly string[];
-  /** Why newer archives are not taken. */
+  /** The reasons why newer archives were skipped. */
   readonly passedOver: readonly string[];
   readonly lacks: MachineLacks;
-  /** What is not restored or could not be checked, for the plan. */
+  /** Notes for the plan about what is not restored or could not be checked. */
   readonly notes?: readonly string[];
 }
 
 export interface MachineSeen {
   readonly archive: MasterArchive | Unknown;
-  /** As they are once the archive is put back; without one, as they are. */
+  /** The facts as they will be after the archive is restored, or the current facts if there is no archive. */
   readonly facts: MasterFacts;
 }
 
 export interface ReturnFacts {
-  /** By host. */
+  /** Keyed by host name. */
   readonly kept: Readonly<Record<string, KeptTexts | Unknown>>;
-  /** Only for masters that lack some; `unknown` says why they cannot be had. */
+  /** Has entries only for masters with missing credentials. `unknown` is the reason why they cannot be restored. */
   readonly credentials: Readonly<Record<string, ArchivedCredentials | Unknown>>;
   /**
-   * Only for masters whose files are still to come from an archive; `unknown` says why none will do. Where one will,
-   * the host's facts in this world are those that it has afterwards.
+   * Has entries only for masters whose files must still be restored. `unknown` is the reason why no archive is usable.
+   * If an archive is usable, the host's facts in the World are those that it will have after the restore.
    */
   readonly archives?: Readonly<Record<string, MasterArchive | Unknown>>;
 }

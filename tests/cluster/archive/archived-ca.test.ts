@@ -18,7 +18,7 @@ const link = (path: string, target: string, type: ManifestEntry["type"] = "link"
   size: 0,
   target,
 });
-/** etcd's CA below a root. */
+/** Returns the manifest entries of etcd's CA under the given folder. */
 const tree = (root: string): ManifestEntry[] => [
   folder(`${root}/ca`),
   folder(`${root}/generated_certs`),
@@ -43,9 +43,10 @@ const only = (entries: ManifestEntry[]) => {
   return place;
 };
 
-describe("what a manifest says of the authorities", () => {
-  it("none", () => assert.deepEqual(authorityPlaces([file("etc/etcd/ca.crt"), folder("etc/etcd/ca")], serials), []));
-  it("etcd's in either place: the digest is that of the host", () => {
+describe("finding CAs in an archive's manifest", () => {
+  it("finds nothing if there is no serial file", () =>
+    assert.deepEqual(authorityPlaces([file("etc/etcd/ca.crt"), folder("etc/etcd/ca")], serials), []));
+  it("finds etcd's CA in both locations, with the same digest as on the host", () => {
     assert.deepEqual(only(tree("etc/etcd")), {
       path: "/etc/etcd/ca/serial",
       serial: "0A",
@@ -57,7 +58,7 @@ describe("what a manifest says of the authorities", () => {
     const slip = only(tree("etc/origin/master/etc/etcd"));
     assert.deepEqual([slip.serial, slip.digest, slip.path], ["0B", plain, "/etc/origin/master/etc/etcd/ca/serial"]);
   });
-  it("OpenShift's serial: its digest is the file's", () =>
+  it("uses the hash of the serial file as the digest of OpenShift's CA", () =>
     assert.deepEqual(
       authorityPlaces(
         [
@@ -78,18 +79,18 @@ describe("what a manifest says of the authorities", () => {
         },
       ],
     ));
-  it("no generated_certs: only ca is taken out", () => {
+  it("extracts only ca if there is no generated_certs", () => {
     const { members, digest } = only(tree("etc/etcd").filter(({ path }) => !path.includes("generated_certs")));
     assert.deepEqual(members, ["etc/etcd/ca"]);
     assert.equal(digest, digestOf(["certificate", "ca/ca.crt"], ["key", "ca/ca.key"], ["0A\n", "ca/serial"]));
   });
-  it("no serial in the manifest, no key, an empty key", () => {
+  it("reports a missing serial, a missing key and an empty key", () => {
     assert.equal(authorityPlaces(tree("etc/etcd"), {})[0]?.serial, "");
     assert.equal(only(tree("etc/etcd").filter(({ path }) => !path.endsWith("ca.key"))).key, false);
     assert.equal(only([...tree("etc/etcd"), file("etc/etcd/ca/ca.key", "")]).key, false);
   });
 
-  it("hard links count as what they point to, whichever way round", () => {
+  it("hashes a hard link like its target, whichever of the two was archived first", () => {
     const linked = [...tree("etc/etcd"), link("etc/etcd/generated_certs/m-1/ca.crt", "etc/etcd/ca/ca.crt")];
     const turned = [
       ...tree("etc/etcd").filter(({ path }) => path !== "etc/etcd/ca/ca.crt"),
@@ -109,14 +110,14 @@ describe("what a manifest says of the authorities", () => {
       assert.deepEqual(members, ["etc/etcd/ca", "etc/etcd/generated_certs"]);
     }
   });
-  it("a hard link to a file outside: that is taken out too", () => {
+  it("also extracts the target of a hard link that points outside the CA", () => {
     const entries = [...tree("etc/etcd"), link("etc/etcd/generated_certs/ca.crt", "etc/etcd/ca.crt")];
     assert.deepEqual(only(entries).members, ["etc/etcd/ca", "etc/etcd/generated_certs", "etc/etcd/ca.crt"]);
     assert.match(only(entries).digest, /^[0-9a-f]{64}$/);
   });
-  it("a name that is no UTF-8: no digest", () =>
+  it("has no digest if a file name is not valid UTF-8", () =>
     assert.equal(only([...tree("etc/etcd"), file("etc/etcd/ca/\uFFFD")]).digest, ""));
-  it("a hard link to nowhere, to itself, a file without a hash: no digest", () => {
+  it("has no digest for a broken hard link, a link to itself, or a file without a hash", () => {
     for (const odd of [
       link("etc/etcd/ca/x", "etc/gone"),
       link("etc/etcd/ca/x", "etc/etcd/ca/x"),
@@ -125,15 +126,15 @@ describe("what a manifest says of the authorities", () => {
     ])
       assert.equal(only([...tree("etc/etcd"), odd]).digest, "", odd.target);
   });
-  it("symbolic links and devices; beside the tree they are no matter", () => {
+  it("reports symbolic links and devices inside the CA, and ignores those outside it", () => {
     for (const type of ["symlink", "other"] as const) {
       assert.equal(only([...tree("etc/etcd"), link("etc/etcd/ca/x", "serial", type)]).digest, "links");
       assert.equal(only([...tree("etc/etcd"), link("etc/etcd/x", "serial", type)]).digest, plain);
     }
   });
-  it("too large", () =>
+  it("reports a CA that is too large", () =>
     assert.equal(only([...tree("etc/etcd"), file("etc/etcd/ca/x", "x", { size: 2 ** 26 })]).digest, "large"));
-  it("sorted by bytes, as sort does in the C locale, not by UTF-16", () => {
+  it("sorts names by bytes, as sort does in the C locale, not by UTF-16", () => {
     const names = ["\u{1F600}", "\uFFFC", "Z", "a", "_", " ", "ca-x"];
     const entries = names.map((name) => file(`etc/etcd/ca/${name}`, name));
     const sorted = names.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));

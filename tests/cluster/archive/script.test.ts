@@ -6,8 +6,8 @@ import { Refusal } from "../../../providers/formats/text/refusal.ts";
 
 const run: BackupRun = { directory: "/backup", run: "r-1", date: "20261123" };
 
-describe("names", () => {
-  test("host, day and run are in the name; the folder is our own", () => {
+describe("backup file names", () => {
+  test("contain the host, the date and the run, in a folder for the host", () => {
     assert.deepEqual(backupPlace("master", "master-1.example.com", run), {
       folder: "/backup/master-1.example.com",
       file: "master-1.example.com-20261123-r-1.tar.gz",
@@ -41,12 +41,12 @@ describe("names", () => {
     test(`${what} is refused`, () => assert.throws(() => backupPlace("master", host, { ...run, ...part }), Refusal));
 });
 
-describe("names that count as ours", () => {
+describe("recognizing this program's backups by name", () => {
   const isOurs = (kind: Parameters<typeof namePattern>[0], file: string) =>
     new RegExp(`^(?:${namePattern(kind, "m1.example.com")})$`).test(file);
   const name = "m1.example.com-20261123-213301-0a1b2c";
 
-  test("what a run makes is counted, each kind by itself", () => {
+  test("matches the files that a run creates, separately for each kind", () => {
     assert.ok(isOurs("master", `${name}.tar.gz`) && isOurs("master", `${name}.tar`));
     assert.ok(isOurs("etcd-config", `etcd-config-${name}.tar.gz`));
     assert.ok(isOurs("etcd-snapshot", `etcd-snapshot-${name}.db`));
@@ -62,16 +62,16 @@ describe("names that count as ours", () => {
     ["a manifest", `${name}.tar.gz.json`],
     ["a copy", `${name}.tar.gz~`],
   ];
-  for (const [what, file] of others) test(`not ${what}`, () => assert.ok(!isOurs("master", file)));
+  for (const [what, file] of others) test(`does not match ${what}`, () => assert.ok(!isOurs("master", file)));
 });
 
-describe("what the host printed", () => {
+describe("the output of the backup scripts", () => {
   const sha256 = "ab".repeat(32);
   const prepared =
     "announced 51200\ncount 3\nending tar\npackages 7\nmachine 5f0d\ntool tar: tar (GNU tar) 1.26\nabsent /etc/cni\nabsent /etc/etcd/ca\npath etc/origin\n";
   const counted = "tar: noise\n\nentries 3\nfiles 2\nnote tar: etc/\u001b[31m: socket ignored\n";
 
-  test("is read, and safe to show", () => {
+  test("is parsed, with control characters escaped", () => {
     assert.deepEqual(parsePrepared(prepared), {
       announced: 51200,
       count: 3,
@@ -87,18 +87,18 @@ describe("what the host printed", () => {
   });
 
   for (const word of ["announced", "count", "packages"])
-    test(`without ${word} nothing is begun`, () => {
+    test(`is refused before archiving if it lacks ${word}`, () => {
       assert.throws(() => parsePrepared(prepared.replace(`${word} `, `${word}: `)), Refusal);
     });
   for (const word of ["entries", "files"])
-    test(`without ${word} it counts for nothing`, () => {
+    test(`is refused after archiving if it lacks ${word}`, () => {
       assert.throws(() => parseCounted(counted.replace(`${word} `, `${word}: `)), Refusal);
     });
   for (const word of ["bytes", "sha256"])
-    test(`without ${word} there is nothing to copy`, () => {
+    test(`is refused before the download if it lacks ${word}`, () => {
       assert.throws(() => parseSizeAndHash(`bytes 512\nsha256 ${sha256}\n`.replace(`${word} `, `${word}: `)), Refusal);
     });
-  test("an ending of the host's own invention is none", () => {
+  test("falls back to tar.gz if it has an unknown file extension", () => {
     assert.equal(parsePrepared(prepared.replace("ending tar", "ending ../../x")).ending, "tar.gz");
   });
 });

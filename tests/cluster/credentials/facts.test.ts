@@ -1,4 +1,4 @@
-/** Which credentials the listing finds on a tree of files, and what may be done with each. */
+/** Tests which credentials the listing finds in a tree of files, and what may be done with each. */
 import assert from "node:assert/strict";
 import { existsSync, linkSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { afterEach, beforeEach, describe, it } from "node:test";
@@ -33,9 +33,9 @@ const verdicts = ({ found }: CredentialFacts): Record<string, string> =>
 const each = (paths: readonly string[], value: string) => Object.fromEntries(paths.map((path) => [path, value]));
 const inMaster = (names: string): string[] => names.split(" ").map((name) => `/etc/origin/master/${name}`);
 
-describe("the fixed list", () => {
+describe("the credential table", () => {
   for (const shell of shells)
-    it(`has what openshift-ansible, editors and earlier runs leave (${shell})`, async () => {
+    it(`covers the files left by openshift-ansible, editors and earlier runs (${shell})`, async () => {
       const files = [
         ...inMaster("bootstrap.kubeconfig encryption-config.yaml master-config.yaml.1.2019-01-01@10:00:00~"),
         ...inMaster("htpasswd~ .master-config.yaml.swp master-config.yaml.before-120000-abcdef"),
@@ -61,7 +61,7 @@ describe("the fixed list", () => {
       assert.equal(facts.whole, true);
     });
 
-  it("has an environment file only if it holds a secret", async () => {
+  it("includes an environment file only if it contains a secret", async () => {
     tree.put({
       "/etc/origin/master/master.env": "AWS_SECRET_ACCESS_KEY=\r\nHTTP_PROXY=http://proxy:3128\nNO_PROXY=a:1,b\n",
       "/etc/sysconfig/origin-node": "#HTTP_PROXY=http://USER:PASSWORD@IPADDR:PORT\nHTTP_PROXY=http://me@proxy:80\n",
@@ -76,7 +76,7 @@ describe("the fixed list", () => {
     });
   });
 
-  it("has only their own parts for a node and an etcd host", async () => {
+  it("includes only the relevant entries for a node and for an etcd host", async () => {
     const [node, etcd] = ["/etc/origin/node/odd_key", "/etc/etcd/odd_key"];
     tree.put({ [ops]: stockKubeconfig, ...each([node, etcd], privateKeyText) });
     assert.deepEqual(verdicts(await tree.list({ as: "node" })), each([ops, node], "destroy"));
@@ -116,7 +116,7 @@ describe("a user's kubeconfig", () => {
       assert.equal(verdicts(await tree.list())["/root/.kube/config"], verdict);
     });
 
-  it("is not offered for shredding if it is a link, or behind one", async () => {
+  it("is not offered for shredding if it is a link, or is reached through one", async () => {
     tree.put({ "/opt/a/config": stockKubeconfig, "/opt/b": stockKubeconfig, [`${ops}.old`]: "", [`${dev}.x`]: "" });
     linkSync(tree.path("/opt/b"), tree.path(ops));
     symlinkSync("/opt/b", tree.path(dev));
@@ -130,13 +130,13 @@ describe("a user's kubeconfig", () => {
     assert.deepEqual(shredCommands(facts.found), []);
   });
 
-  it("is found behind Atomic Host's link from /home", async () => {
+  it("is found through Atomic Host's /home link", async () => {
     tree.put({ [`/var${ops}`]: stockKubeconfig });
     symlinkSync("var/home", tree.path("/home"));
     assert.deepEqual(verdicts(await tree.list()), { [`/var${ops}`]: "destroy" });
   });
 
-  it("has a command that does nothing once the file is a link", async () => {
+  it("gets a shred command that does nothing if the file has become a link", async () => {
     tree.put({ [ops]: stockKubeconfig, [dev]: stockKubeconfig, "/opt/a/config": "kept" });
     const found = (await tree.list()).found.map((item) => ({ ...item, path: tree.path(item.path) }));
     rmSync(tree.path("/home/ops/.kube"), { recursive: true });
@@ -185,7 +185,7 @@ describe("network mounts", () => {
       );
     });
 
-  it("are not ruled out without a mount table, so nothing is listed", async () => {
+  it("cannot be excluded without a mount table, so nothing is listed", async () => {
     tree.put({ "/proc/mounts": "", [ops]: stockKubeconfig });
     assert.deepEqual(await tree.list(), { found: [], openssl: false, whole: false });
   });
@@ -220,13 +220,13 @@ describe("the content search", () => {
     assert.deepEqual([found.length, whole], [100, false]);
   });
 
-  it("is incomplete when its time is up", async () => {
+  it("is reported as incomplete after a timeout", async () => {
     tree.put({ "/tmp/a": privateKeyText });
     tree.fake("find", "exit 124");
     assert.equal((await tree.list()).whole, false);
   });
 
-  it("takes no line of the answer from a file's name", async () => {
+  it("does not let a file name inject a line into the output", async () => {
     tree.put({ "/tmp/a\nfile 0 /etc/shadow": privateKeyText, [`${ops}\nend`]: stockKubeconfig });
     assert.deepEqual(await tree.list(), { found: [], openssl: false, whole: false });
   });

@@ -1,4 +1,4 @@
-/** What a boot reads of the archived files, as people have saved them; and whether their certificates belong together. */
+/** Tests how the restore drill reads archived configuration files, and checks that their certificates match. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -84,14 +84,14 @@ const memberWith = (texts: Texts = {}) =>
 describe("names and addresses", () => {
   const networkOf = (master = masterWith(), member = memberWith()) =>
     networkOfBoot(master, member, urlOfMember(master, member) ?? "");
-  it("come from the configuration; the other members are nowhere", () => {
+  it("come from the configuration, and the other members get an unreachable address", () => {
     assert.deepEqual(networkOf(), {
       addresses: ["192.0.2.1", "192.0.2.11"],
       hosts:
         "240.0.0.1 etcd-0.example.com\n192.0.2.11 etcd-1.example.com\n192.0.2.1 master-0.example.com\n192.0.2.11 peer-1.example.com\n127.0.0.1 localhost\n",
     });
   });
-  it("are the same in files that Windows has saved", () => {
+  it("are the same in files with Windows line endings", () => {
     const saved = (text: string): string => text.replaceAll("\n", "\r\n");
     assert.deepEqual(
       networkOf(
@@ -101,7 +101,7 @@ describe("names and addresses", () => {
       networkOf(),
     );
   });
-  it("find the member by its address or by its certificate, and no stranger", () => {
+  it("identify the member by its address or its certificate, and match no other host", () => {
     const urlBy = (host: string) =>
       urlOfMember(
         masterWith({ "master-config.yaml": archivedConfig.replace("etcd-1.example.com", host) }),
@@ -113,7 +113,7 @@ describe("names and addresses", () => {
       undefined,
     ]);
   });
-  it("are refused with file and key, and without a value", () => {
+  it("are refused with the file and key, without quoting a value", () => {
     const refusal = (text: string) => () => masterWith({ "master-config.yaml": text });
     assert.throws(
       refusal(`${archivedConfig}  x: [CANARY`),
@@ -135,7 +135,7 @@ describe("names and addresses", () => {
   });
 });
 
-it("links are followed within the archive, and never for ever", () => {
+it("follows links within the archive, and stops at a loop", () => {
   const link = (path: string, target: string, type: ArchiveEntry["type"] = "symlink"): ArchiveEntry => ({
     path,
     target,
@@ -160,13 +160,13 @@ it("links are followed within the archive, and never for ever", () => {
   ]);
 });
 
-describe("authorities", () => {
+describe("the CA checks", () => {
   const now = Date.now();
   const judged =
     (master: Texts, member: Texts = {}, at = now) =>
     () =>
       requireAuthorities(masterWith(master), memberWith(member), at);
-  it("pass with bundles and with an authority in between", () => {
+  it("accept bundles and an intermediate CA", () => {
     assert.doesNotThrow(judged({}));
     assert.doesNotThrow(
       judged({
@@ -210,9 +210,9 @@ describe("authorities", () => {
       /admin\.kubeconfig of master-0 ended on 20\d\d-/,
     ],
   ] as const)
-    it(`name ${what}`, () => assert.throws(attempt, cause));
+    it(`report ${what}`, () => assert.throws(attempt, cause));
 
-  it("tell the snapshot of another cluster, unless it is encrypted", () => {
+  it("detect the snapshot of another cluster, unless it is encrypted", () => {
     const published = (value: string) => () => requireSnapshotOf(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
     assert.doesNotThrow(published(stranger + pem("ca.crt")));
     assert.doesNotThrow(published("k8s:enc:aescbc:v1:key1:"));

@@ -1,4 +1,4 @@
-/** The counting script, with an `oc` that answers as a cluster in trouble does. */
+/** Runs the counting script with a fake `oc` that responds like an unhealthy cluster. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -22,7 +22,7 @@ function countedWith(cases: string): ReturnType<typeof parseObjects> {
   );
 }
 
-test("rows are counted beside warnings; a list that breaks off is not, and an unknown kind matters if the cluster has it", () => {
+test("counts rows despite warnings, and reports truncated lists and kinds that only the live cluster has", () => {
   const booted = countedWith(`nodes) echo 'unable to retrieve the complete list of server APIs: metrics' >&2; seq 3 ;;
 secrets) seq 500; echo 'Error from server: no matching prefix found' >&2; exit 1 ;;
 routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`);
@@ -39,7 +39,7 @@ routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`)
   ]);
 });
 
-test("an API that does not answer is told by what oc said", () => {
+test("reports oc's error if the API does not respond", () => {
   assert.deepEqual(countedWith("*) echo 'The connection was refused' >&2; exit 1 ;;"), {
     unreachable: "The connection was refused",
   });

@@ -13,8 +13,8 @@ const all = (version: string, folder: string): string[] => [
 ];
 const chooseFrom = (cluster: string, ...lines: string[]) => chooseEtcd(found(...lines), cluster, "this machine");
 
-describe("what was found", () => {
-  test("is read by its form only", () => {
+describe("parsing the list of binaries", () => {
+  test("accepts only well-formed lines", () => {
     const [etcd, ...more] = found(
       "etcd 3.4.23 /opt/a b/etcd",
       "vim 1.0.0 /usr/bin/vim",
@@ -25,15 +25,15 @@ describe("what was found", () => {
     assert.deepEqual(etcd, { program: "etcd", version: "3.4.23", path: "/opt/a b/etcd" });
     assert.deepEqual(more, []);
   });
-  test("what says no version has none", () => {
+  test("leaves the version empty if it is invalid", () => {
     for (const version of ["-", "3.4", "3.x.1", "3.4.1.2", "99999.1.1"])
       assert.equal(found(`etcd ${version} /e`)[0]?.version, "", version);
     assert.equal(found("etcd 3.6.0-rc.1+x /e")[0]?.version, "3.6.0-rc.1+x");
   });
-  test("a path with control characters is left out", () => assert.deepEqual(found("etcd 3.4.1 /a\u001b[31m/etcd"), []));
+  test("skips a path with control characters", () => assert.deepEqual(found("etcd 3.4.1 /a\u001b[31m/etcd"), []));
 });
 
-describe("the version rule", () => {
+describe("selecting an etcd version", () => {
   const used: [string, string, string[], { version: string; etcd: string; restorer: string }][] = [
     [
       "the same release",
@@ -117,6 +117,6 @@ describe("the version rule", () => {
   for (const [what, cluster, lines, why] of not)
     test(what, () => assert.deepEqual(chooseFrom(cluster, ...lines), { why }));
 
-  test("a cluster's version that is none is refused", () =>
+  test("refuses an invalid cluster version", () =>
     assert.throws(() => chooseFrom("3", ...both("3.4.23")), { name: "Refusal", message: /"3" is not like 3\.4\.23/ }));
 });

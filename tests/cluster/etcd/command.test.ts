@@ -7,7 +7,7 @@ const endpoint = "https://192.168.55.12:2379";
 const v3 = `--cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --cacert /etc/etcd/ca.crt --endpoints ${endpoint}`;
 const v2 = `--cert-file /etc/etcd/peer.crt --key-file /etc/etcd/peer.key --ca-file /etc/etcd/ca.crt --endpoints ${endpoint}`;
 
-test("each way to etcdctl is one command line", () => {
+test("builds one command line for each way of running etcdctl", () => {
   assert.equal(etcdctlCommand("host", 3, ["member", "list"], { endpoint }), `ETCDCTL_API=3 etcdctl ${v3} member list`);
   assert.equal(
     etcdctlCommand("master-exec", 2, ["cluster-health"], { endpoint }),
@@ -19,19 +19,19 @@ test("each way to etcdctl is one command line", () => {
   );
 });
 
-test("without an endpoint nobody is asked, so there are no certificates", () => {
+test("omits the certificates if there is no endpoint", () => {
   assert.equal(
     etcdctlCommand("host", 3, ["snapshot", "status", "-w", "json", "/var/lib/etcd/a.db"]),
     "ETCDCTL_API=3 etcdctl snapshot status -w json /var/lib/etcd/a.db",
   );
 });
 
-test("every word is quoted", () => {
+test("quotes every argument", () => {
   const line = etcdctlCommand("host", 2, ["ls", "/a b; rm -rf /", "$(id)"], { endpoint: "https://a:1 'b" });
   assert.match(line, / --endpoints 'https:\/\/a:1 '\\''b' ls '\/a b; rm -rf \/' '\$\(id\)'$/);
 });
 
-test("oc exec wants a pod's name, not an option or nothing", () => {
+test("oc exec requires a pod name that is not empty and not an option", () => {
   for (const place of [{}, { pod: "" }, { pod: "--as=root" }, { pod: "a b" }])
     assert.throws(() => etcdctlCommand("oc-exec", 3, ["version"], place), Refusal);
 });

@@ -1,6 +1,6 @@
 /**
- * Hashes as etcdctl prints them, the script of a round, and what is made of the answers. The round itself:
- * `tests/actions/etcd/collect.lab.test.ts`.
+ * Tests the script that surveys etcd's members, and the parsing and evaluation of its output. The survey against a real
+ * etcd is tested in `tests/actions/etcd/collect.lab.test.ts`.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -39,7 +39,7 @@ const hashJson = (hex: string, hash: number, compacted: number, revision = "7"):
   `[{"Endpoint":"https://10.0.0.1:2379","HashKV":{"header":{"cluster_id":14841639068965178418,"member_id":${decimal(hex)},"revision":${revision},"raft_term":2},"hash":${hash}${compacted === 0 ? "" : `,"compact_revision":${compacted}`}}}]`;
 
 describe("endpoint hashkv", () => {
-  it("ids and numbers keep every digit", () =>
+  it("parses ids and numbers without losing precision", () =>
     assert.deepEqual(
       parseHashes(`${hashJson("8e9e05c52164694d", 4294967295, 9007199254740992, "18014398509481985")}\n`),
       [
@@ -57,9 +57,10 @@ describe("endpoint hashkv", () => {
     [0, "0"],
     [12, "12"],
   ] as const)
-    it(`compacted at ${reported}`, () =>
+    it(`parses the compaction revision ${reported}`, () =>
       assert.equal(parseHashes(hashJson("1", 1, reported))[0]?.compactRevision, read));
-  for (const none of ["[]", "null"]) it(`${none}: none`, () => assert.deepEqual(parseHashes(none), []));
+  for (const none of ["[]", "null"])
+    it(`parses ${none} as an empty list`, () => assert.deepEqual(parseHashes(none), []));
   const wrong: [what: string, text: string][] = [
     ["no JSON", "Error: unknown flag: --rev"],
     ["no list", "{}"],
@@ -72,25 +73,25 @@ describe("endpoint hashkv", () => {
     ["a list of nothing", "[null]"],
   ];
   for (const [what, text] of wrong)
-    it(`${what}: refused`, () =>
+    it(`refuses the output: ${what}`, () =>
       assert.throws(() => parseHashes(text), { name: "Refusal", message: /endpoint hashkv|member id/ }));
 });
 
-describe("whom a round asks", () => {
+describe("the members to survey", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const asked = (state = world) => Object.entries(membersToSurvey(state, change)).map(([name, { id }]) => [name, id]);
   const all = [3, 0, 1, 2].map((n) => [master(n), memberIdOf(n)]);
-  it("every declared host that is a member", () => {
+  it("include every declared host that is a member", () => {
     assert.deepEqual(asked(), all);
     assert.equal(membersToSurvey(world, change)[master(1)]?.url, `https://${masterAddress(1)}:2379`);
   });
-  it("at its declared address, whatever the list says", () => {
+  it("are queried at their declared address, not the one in the member list", () => {
     const state = withEtcd(world, ({ members }) => ({
       members: members.map((member) => ({ ...member, clientURLs: ["https://10.66.66.66:2379"] })),
     }));
     assert.deepEqual(membersToSurvey(state, change), membersToSurvey(world, change));
   });
-  it("nobody that has not started, is not declared, or is not one member", () => {
+  it("exclude members that are unstarted, undeclared or ambiguous", () => {
     const state = withEtcd(world, ({ members: [first, second, third, ...more] }) => ({
       members: [
         ...(first ? [{ ...first, started: false }] : []),
@@ -101,15 +102,15 @@ describe("whom a round asks", () => {
     }));
     assert.deepEqual(asked(state), [all[0]]);
   });
-  it("a host that cannot be reached too: its etcd may answer", () =>
+  it("include a host that SSH cannot reach, because its etcd may still respond", () =>
     assert.deepEqual(asked(unreachable(world, master(3))), all));
-  it("nobody, when nobody could say who is a member", () =>
+  it("are empty if no host could list the members", () =>
     assert.deepEqual(asked(withEtcd(world, { healthy: false })), []));
 });
 
-describe("the script of a round", () => {
+describe("the survey script", () => {
   const script = surveyScript("10.0.0.10", ["https://10.0.0.10:2379", "https://[fd00::1]:2379"], "42; reboot");
-  it("one call for each endpoint, each at the same time, and every word quoted", () =>
+  it("makes one parallel call for each endpoint, with every argument quoted", () =>
     assert.deepEqual(
       script.split("\n").filter((line) => line.startsWith("say ")),
       [
@@ -117,7 +118,7 @@ describe("the script of a round", () => {
         "say hash:1 at 'https://[fd00::1]:2379' endpoint hashkv --rev '42; reboot' -w json &",
       ],
     ));
-  it("one endpoint in each call: a second flag would add to the first", () =>
+  it("passes --endpoints once per call, because a second flag would add to the first", () =>
     assert.equal(/^at\(\).*$/m.exec(script)?.[0].match(/--endpoints/g)?.length, 1));
 });
 
@@ -129,7 +130,7 @@ const statusJson = (hex: string, revision: string) =>
   `[{"Endpoint":"https://a:2379","Status":{"header":{"cluster_id":1,"member_id":${decimal(hex)}${revision === "" ? "" : `,"revision":${revision}`}},"version":"3.2.32","leader":1}}]\n`;
 const [a, b] = [members.a.id, members.b.id];
 
-describe("answers of a round", () => {
+describe("parsing the members' responses", () => {
   const cases: [what: string, answers: Record<string, Given>, revisions: string[], seen: (string | RegExp)[]][] = [
     ["both", { "status:0": [statusJson(a, "7"), 0], "status:1": [statusJson(b, "8"), 0] }, ["7", "8"], ["", ""]],
     [
@@ -200,12 +201,12 @@ describe("answers of a round", () => {
     ["etcd of 3.1", "Error: unknown method HashKV for service etcdserverpb.Maintenance\n"],
   ];
   for (const [by, text] of unknown)
-    it(`no hash of ${by}`, () => {
+    it(`treats hashing as unsupported by ${by}`, () => {
       const found = withHashes(statuses, probed({ "hash:0": [text, 1], "hash:1": [hashJson(b, 5, -1), 0] }));
       assert.deepEqual([found["a"]?.hash, found["a"]?.status, found["a"]?.seen], ["none", statuses["a"]?.status, ""]);
       assert.deepEqual(found["b"]?.hash !== "none" && found["b"]?.hash?.hash, "5");
     });
-  it("a hash that failed keeps the status, and says why", () => {
+  it("keeps the status and reports the error if hashing fails", () => {
     const why = "etcdserver: mvcc: required revision has been compacted";
     const found = withHashes(
       statuses,
@@ -215,7 +216,10 @@ describe("answers of a round", () => {
   });
 });
 
-/** `7:5@3`: at revision 7, hash 5 at compaction 3; `7`: no hash; `?`: no answer; `7!`: hash failed for its revision. */
+/**
+ * Builds a survey from short specs. `7:5@3` is revision 7 with hash 5 at compaction 3, `7` has no hash, `?` did not
+ * respond, and `7!` failed to hash its revision.
+ */
 function censusOf(...picture: string[]): MemberSurvey {
   const found = picture.map((picture, n): [string, SurveyedMember] => {
     const [, revision = "", hash, compacted = ""] = /^(\d*)!?(?::(\d+)@(-?\d+))?/.exec(picture) ?? [];
@@ -238,7 +242,7 @@ function censusOf(...picture: string[]): MemberSurvey {
   return { through: "m0", looks: 1, revision: "7", members: Object.fromEntries(found) };
 }
 
-describe("what a round shows", () => {
+describe("evaluating a survey", () => {
   const cases: [what: string, picture: string[], common: string, groups: string[][], settled: boolean][] = [
     ["all the same", ["7:5@3", "7:5@3", "7:5@3"], "7", [], true],
     ["asked at the least revision", ["9:5@3", "7:5@3", "8:5@3"], "7", [], true],
@@ -264,11 +268,11 @@ describe("what a round shows", () => {
       );
       assert.equal(isSettled(survey), settled);
     });
-  it("the compactions, each once", () =>
+  it("lists each compaction revision once", () =>
     assert.deepEqual(compactionsOf(censusOf("7:5@3", "7:5@-1", "7:5@3").members), ["3", "-1"]));
 });
 
-describe("members as observed", () => {
+describe("the observed members", () => {
   const change = changeWithout(4, [3]);
   const observed = (state = healthyWorld(4, [master(3)])) => {
     const view = state.hosts[master(0)];
@@ -281,12 +285,12 @@ describe("members as observed", () => {
     assert.ok(member);
     return member;
   };
-  it("without a survey no revision is known: each host was asked at a moment of its own", () =>
+  it("have no revision without a survey, because each host was queried at a different time", () =>
     assert.deepEqual(
       observed().map(({ revision, version }) => [revision, version]),
       [0, 1, 2, 3].map(() => ["", "3.2.32"]),
     ));
-  it("with one, what it says of that very member", () => {
+  it("take their revision and version from the survey, if the member id matches", () => {
     const survey = {
       ...censusOf(),
       members: { [master(0)]: counted(memberIdOf(0), "71", "3.4.23"), [master(1)]: counted("abc", "72", "3.4.23") },
@@ -297,7 +301,7 @@ describe("members as observed", () => {
     );
   });
   for (const version of ["", "3", "\x1b[2J3.4.1", "three.four"])
-    it(`"${JSON.stringify(version)}" is no version`, () => {
+    it(`ignore the invalid version "${JSON.stringify(version)}"`, () => {
       const state = withEtcd(healthyWorld(4), ({ status }) => ({ status: status && { ...status, version } }));
       assert.deepEqual(
         observed(state).map((member) => member.version),

@@ -15,8 +15,8 @@ import { samples } from "../../support/samples.ts";
 const BOTH = ["below-three-masters", "even-members"];
 
 /**
- * `"a* b c! d?"`: `*` leader, `!` unhealthy, `?` unstarted, `~` alarm, `^` learner, `-` far behind; `=3.3.1` its
- * version.
+ * Builds members from a spec such as `"a* b c! d?"`. The marks are: `*` leader, `!` unhealthy, `?` unstarted, `~`
+ * alarm, `^` learner, `-` far behind, and `=3.3.1` for the version.
  */
 function cluster(picture: string): ObservedMember[] {
   return picture.split(" ").map((word, index) => ({
@@ -32,7 +32,7 @@ function cluster(picture: string): ObservedMember[] {
   }));
 }
 
-/** `after` each removal, then `before` the first: members, healthy, quorum, tolerance. */
+/** Allowed removals, with the expected quorum state after each step, and the fault tolerance before and after. */
 const ACCEPTED: [
   picture: string,
   leaving: string[],
@@ -68,7 +68,7 @@ const ACCEPTED: [
 const stateInWords = ({ members, healthy, quorum, tolerance }: QuorumState): string =>
   `${healthy}/${members} ${quorum}+${tolerance}`;
 for (const [picture, leaving, acknowledge, removals, before, after] of ACCEPTED) {
-  test(`${picture}: ${leaving.join(" ") || "nobody"} may leave`, () => {
+  test(`allows removing ${leaving.join(" ") || "nobody"} from ${picture}`, () => {
     const members = cluster(picture);
     const decision = decideRemovals({ members, leaving, acknowledge });
     assert.deepEqual(decision.reasons, []);
@@ -152,25 +152,25 @@ for (const [what, picture, leaving, acknowledge, reasons] of REFUSED) {
   });
 }
 
-// The properties create many refusals, and would spend most of their time on stack traces.
+// The property tests create many refusals, and would spend most of their time on stack traces.
 const { stackTraceLimit } = Error;
 before(() => (Error.stackTraceLimit = 0));
 after(() => (Error.stackTraceLimit = stackTraceLimit));
 
-test("quorum and fault tolerance", () => {
+test("computes the quorum and the fault tolerance", () => {
   assert.deepEqual([1, 2, 3, 4, 5, 7].map(quorum), [1, 2, 2, 3, 3, 4]);
   assert.deepEqual([0, 1, 2, 3, 4, 5, 7].map(faultTolerance), [0, 0, 0, 1, 1, 2, 3]);
 });
 
 const mostly = (usual: boolean): fc.Arbitrary<boolean> => fc.nat(9).map((n) => (n > 0 ? usual : !usual));
 const flags = fc.record({ started: mostly(true), healthy: mostly(true), alarmed: mostly(false), leaves: fc.boolean() });
-/** What happens between two removals: nothing mostly, or somebody fails or is repaired. */
+/** An event between two removals. Usually nothing happens; sometimes a member fails or is repaired. */
 const event = fc.record({
   kind: fc.constantFrom("nothing" as const, "nothing" as const, "fail" as const, "repair" as const),
   who: fc.nat(6),
 });
 
-test("random histories: asked again before each removal, quorum is never lost, nor the last member, and the figures are true", () => {
+test("never loses quorum or the last member in random histories, and reports correct numbers", () => {
   const seen = { histories: 0, removals: 0, refusals: 0 };
   const property = fc.property(
     fc.array(fc.constantFrom(...Array.from({ length: 15 }, () => ""), "!", "?", "^"), { minLength: 1, maxLength: 7 }),
@@ -206,8 +206,8 @@ test("random histories: asked again before each removal, quorum is never lost, n
 });
 
 /**
- * Written apart from the code under test, by counting votes and not by a formula: the least number that is more than
- * half; then one more member fails as long as that number of votes is still there.
+ * An independent reference implementation that counts votes instead of using a formula. The quorum is the smallest
+ * number above half, and the tolerance is how many members can fail while that many votes remain.
  */
 function modelOf(members: readonly ObservedMember[]): QuorumState {
   const votes = members.filter((each) => !each.learner);
@@ -220,7 +220,7 @@ function modelOf(members: readonly ObservedMember[]): QuorumState {
   return { members: votes.length, healthy: up, quorum: needed, tolerance };
 }
 
-/** Every order of a list. */
+/** Returns all permutations of a list. */
 function orders<T>(list: readonly T[]): T[][] {
   if (list.length === 0) return [[]];
   return list.flatMap((entry) => orders(list.filter((other) => other !== entry)).map((rest) => [entry, ...rest]));
@@ -249,7 +249,7 @@ test("no other order has more fault tolerance at any step", () => {
           );
           for (const [n, tolerance] of tolerances.entries())
             assert.ok(tolerance <= (removals[n]?.after.tolerance ?? -9));
-          // a plan of that order is refused exactly where it gives up what the other one has
+          // A plan with this order must be refused exactly if it loses fault tolerance that the best order keeps.
           const exposed = tolerances.some((tolerance, n) => tolerance <= 0 && (removals[n]?.after.tolerance ?? 0) > 0);
           const without = tolerances.some((tolerance) => tolerance < 0);
           const planned = decideRemovals({ ...question, planned: order.map(({ name }) => name) });
@@ -263,7 +263,7 @@ test("no other order has more fault tolerance at any step", () => {
   assert.ok(compared > 5_000, `only ${compared} orders compared`);
 });
 
-test("a planned order that would give up the fault tolerance is refused, with the one that keeps it", () => {
+test("refuses a planned order that would lose fault tolerance, and suggests the better order", () => {
   const question = { members: cluster("a* b c d e!"), leaving: ["d", "e"], acknowledge: [] };
   assert.deepEqual(decideRemovals({ ...question, planned: ["e", "d"] }).order, ["e", "d"]);
   assert.deepEqual(decideRemovals({ ...question, planned: ["e"] }).order, ["e", "d"]);
@@ -273,7 +273,7 @@ test("a planned order that would give up the fault tolerance is refused, with th
   ]);
 });
 
-test("behind by exactly what is allowed is no lag, and only survivors are judged", () => {
+test("accepts a lag of exactly the limit, and checks the lag only for remaining members", () => {
   const behind = (lag: bigint) =>
     cluster("a* b c d").map((each) => ({
       ...each,
@@ -282,14 +282,14 @@ test("behind by exactly what is allowed is no lag, and only survivors are judged
   assert.equal(decideRemovals({ members: behind(largestLag), leaving: ["d"], acknowledge: [] }).verdict, "go");
   assert.equal(decideRemovals({ members: behind(largestLag + 1n), leaving: ["d"], acknowledge: [] }).verdict, "refuse");
   assert.equal(decideRemovals({ members: behind(largestLag + 1n), leaving: ["b"], acknowledge: [] }).verdict, "go");
-  // a leaving member's revision counts for the cluster too
+  // The revision of a member that is being removed also counts as the cluster's newest revision.
   assert.equal(
     decideRemovals({ members: behind(-largestLag - 1n), leaving: ["b"], acknowledge: [] }).verdict,
     "refuse",
   );
 });
 
-test("any cluster: dead first, leader last, nobody else; never past a sick survivor or an alarm; reasons or order, never both", () => {
+test("for any cluster, removes dead members first and the leader last, or refuses with reasons and no order", () => {
   let went = 0;
   fc.assert(
     fc.property(
@@ -336,7 +336,7 @@ test("any cluster: dead first, leader last, nobody else; never past a sick survi
   assert.ok(went > samples(500), `only ${went} decisions to go`);
 });
 
-test("the answer does not depend on the order of listing", () => {
+test("the decision does not depend on the order in which members are listed", () => {
   fc.assert(
     fc.property(fc.shuffledSubarray(cluster("a* b c d! e"), { minLength: 5 }), (members) => {
       assert.deepEqual(decideRemovals({ members, leaving: ["a", "d"], acknowledge: [] }).order, ["d", "a"]);

@@ -4,7 +4,7 @@ import { setAsideScript } from "../../../providers/cluster/etcd/shell.ts";
 import { PlayedHost, shells } from "../../support/fake-host.ts";
 
 for (const shell of shells)
-  describe(`etcd's data set aside, by ${shell}`, () => {
+  describe(`moving etcd's data aside (${shell})`, () => {
     let host: PlayedHost;
     const run = () =>
       host.run(
@@ -23,7 +23,7 @@ for (const shell of shells)
     });
     afterEach(() => host.remove());
 
-    it("renamed, with all that is in it; again: already so", async () => {
+    it("renames the folder with its content, and does nothing when run again", async () => {
       for (let times = 0; times < 2; times++) {
         const { code, stderr } = await run();
         assert.deepEqual([code, stderr], [0, ""]);
@@ -42,7 +42,7 @@ for (const shell of shells)
       ],
     ];
     for (const [what, arrange, expected] of cases)
-      it(`not done: ${what}`, async () => {
+      it(`refuses: ${what}`, async () => {
         arrange();
         const { code, stderr } = await run();
         assert.equal(code, 1);

@@ -1,4 +1,4 @@
-/** Where `etcdShell` finds etcdctl: run for real, in a world of three programs that tell how they were called. */
+/** Tests where `etcdShell` finds etcdctl, using a real shell and three fake programs that print their arguments. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { etcdShell } from "../../../providers/cluster/etcd/shell.ts";
 const folder = mkdtempSync(join(tmpdir(), "etcd-shell-"));
 after(() => rmSync(folder, { recursive: true }));
 
-/** Runs `e3 member list` where only these programs are. */
+/** Runs `e3 member list` with only these programs installed. */
 function shown(...programs: string[]): string {
   const bin = mkdtempSync(join(folder, "bin-"));
   mkdirSync(join(bin, "local"));
@@ -31,16 +31,16 @@ function shown(...programs: string[]): string {
 const asked =
   "--cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --cacert /etc/etcd/ca.crt --endpoints https://192.168.55.12:2379 --command-timeout 6s member list\n";
 
-test("on the host first", () =>
+test("prefers etcdctl on the host", () =>
   assert.equal(shown("etcdctl", "local/master-exec", "oc"), `host\netcdctl  /root ${asked}`));
-test("then by master-exec", () =>
+test("falls back to master-exec", () =>
   assert.equal(
     shown("local/master-exec", "oc"),
     `master-exec\nlocal/master-exec  /root etcd etcd env ETCDCTL_API=3 etcdctl ${asked}`,
   ));
-test("then by oc, as system:admin, in the pod of this host, writing nothing", () =>
+test("falls back to oc exec as system:admin in this host's pod, without writing a cache", () =>
   assert.equal(
     shown("oc"),
     `oc-exec\noc /etc/origin/master/admin.kubeconfig /proc/self exec master-etcd-master-1.example.com -n kube-system -c etcd -- env ETCDCTL_API=3 etcdctl ${asked}`,
   ));
-test("or not at all", () => assert.equal(shown(), "none\n"));
+test("reports that no method is available", () => assert.equal(shown(), "none\n"));

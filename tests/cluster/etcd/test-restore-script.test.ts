@@ -19,9 +19,9 @@ const order: RehearsalScriptOptions = {
   revision: "8",
 };
 
-describe("limits", () => {
+describe("the limits", () => {
   const [MiB, GiB] = [2 ** 20, 2 ** 30];
-  test("of a small snapshot and of a big one", () => {
+  test("scale with the size of the snapshot", () => {
     assert.deepEqual(rehearsalLimits(MiB), {
       room: 195 * MiB,
       memory: 514 * MiB,
@@ -33,21 +33,21 @@ describe("limits", () => {
     });
     assert.equal(rehearsalLimits(200 * MiB).memory, 912 * MiB);
   });
-  test("the largest ends before its scratch would be swept", () => {
+  test("keep even the largest restore under the hour after which its folder would be removed", () => {
     const { whole } = rehearsalLimits(8 * GiB);
     assert.ok(whole < 3600, String(whole));
   });
   for (const bytes of [0, -1, 1.5, NaN, 9 * GiB])
-    test(`refused: ${bytes} bytes`, () => assert.throws(() => rehearsalLimits(bytes), Refusal));
+    test(`refuse a size of ${bytes} bytes`, () => assert.throws(() => rehearsalLimits(bytes), Refusal));
 });
 
 describe("the script", () => {
   for (const shell of ["dash", "bash"])
-    test(`is understood by ${shell}`, () => {
+    test(`is valid syntax for ${shell}`, () => {
       const { status, stderr } = spawnSync(shell, ["-n", "-c", rehearsalScript(order)], { encoding: "utf8" });
       assert.deepEqual([status, stderr], [0, ""]);
     });
-  test("listens on unix sockets only, and names no TCP address but as the names of those", () => {
+  test("listens only on unix sockets, and uses TCP addresses only as their names", () => {
     const script = rehearsalScript(order);
     assert.deepEqual(
       [...script.matchAll(/--\S*(?:listen|advertise)\S*urls (\S+)/g)].map(([, to]) => to),
@@ -56,7 +56,7 @@ describe("the script", () => {
     const others = script.replaceAll(/(?:unix:\/|-S work)\/127\.0\.0\.[12]:0\b/g, "");
     assert.doesNotMatch(others, /https?:|\d+\.\d+\.\d+\.\d+/);
   });
-  test("paths are quoted", () => assert.match(rehearsalScript(order), /part 60 '\/opt\/a b\/etcd' /));
+  test("quotes paths", () => assert.match(rehearsalScript(order), /part 60 '\/opt\/a b\/etcd' /));
   for (const over of [
     { sha256: "x" },
     { sha256: "AB".repeat(32) },
@@ -64,12 +64,11 @@ describe("the script", () => {
     { revision: "1;id" },
     { bytes: 0 },
   ])
-    test(`refused: ${JSON.stringify(over)}`, () =>
-      assert.throws(() => rehearsalScript({ ...order, ...over }), Refusal));
+    test(`refuses ${JSON.stringify(over)}`, () => assert.throws(() => rehearsalScript({ ...order, ...over }), Refusal));
 });
 
-describe("what it printed", () => {
-  test("is read", () =>
+describe("the script's output", () => {
+  test("is parsed", () =>
     assert.deepEqual(parseRehearsed("etcd 3.4.23\nrevision 8\ncount 4\n"), { etcd: "3.4.23", revision: "8", keys: 4 }));
   for (const text of [
     "",
@@ -77,5 +76,5 @@ describe("what it printed", () => {
     "etcd 3.4.23\nrevision 8\ncount -4\n",
     "x\netcd 3\nrevision 8\ncount 4\n",
   ])
-    test(`refused: ${JSON.stringify(text)}`, () => assert.throws(() => parseRehearsed(text), Refusal));
+    test(`is refused if it is ${JSON.stringify(text)}`, () => assert.throws(() => parseRehearsed(text), Refusal));
 });

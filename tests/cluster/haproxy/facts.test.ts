@@ -1,7 +1,4 @@
-/**
- * What `balancerFacts` makes of a probe's parts: which files haproxy reads, whether it has read our last edit, and who
- * it is.
- */
+/** Tests how `balancerFacts` parses a probe's output: haproxy's files, its process, and edits that are not loaded yet. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
@@ -17,10 +14,10 @@ import {
 } from "../../support/world.ts";
 
 const declared = "/etc/haproxy/haproxy.cfg";
-/** A healthy haproxy, with some parts otherwise. */
+/** Returns the facts of a healthy haproxy, with the given parts overridden. */
 const seen = (parts: Record<string, Given> = {}, path = declared): BalancerFacts =>
   balancerFacts(probed({ ...balancerParts("lb-0.example.com", 4), ...parts }), path);
-/** The parts of the nth file that haproxy reads. */
+/** Returns the output parts for the nth file that haproxy reads. */
 const file = (n: number, path: string, given: Given = `# ${path}\n`, real = path): Record<string, Given> => ({
   [`path:${n}`]: path,
   [`real:${n}`]: `${real}\n`,
@@ -28,8 +25,8 @@ const file = (n: number, path: string, given: Given = `# ${path}\n`, real = path
 });
 const pathsOf = ({ config }: BalancerFacts): string[] => config.files.map(({ path }) => path);
 
-describe("the files", () => {
-  it("two, in the order of the command line", () => {
+describe("the configuration files", () => {
+  it("are listed in command-line order", () => {
     const facts = seen({ ...file(1, "/etc/haproxy/global.cfg"), ...file(2, declared) });
     assert.deepEqual(pathsOf(facts), ["/etc/haproxy/global.cfg", declared]);
     assert.deepEqual(
@@ -38,7 +35,7 @@ describe("the files", () => {
     );
     assert.equal(facts.filesSeen, "");
   });
-  it("ten and more stay in their order", () => {
+  it("keep their order if there are more than nine", () => {
     const many = Array.from({ length: 12 }, (_, n) => `/etc/haproxy/conf.d/${String(n).padStart(2, "0")}.cfg`);
     const facts = seen(
       {
@@ -49,33 +46,33 @@ describe("the files", () => {
     );
     assert.deepEqual(pathsOf(facts), many);
   });
-  it("a folder that is declared holds them", () => {
+  it("may be inside a declared folder", () => {
     const parts = { configured: "/etc/haproxy/conf.d\n", ...file(1, "/etc/haproxy/conf.d/10-api.cfg") };
     assert.deepEqual(pathsOf(seen(parts, "/etc/haproxy/conf.d")), ["/etc/haproxy/conf.d/10-api.cfg"]);
   });
-  it("a folder whose name only begins the same does not", () => {
+  it("are not inside a declared folder whose name is only a prefix", () => {
     const parts = { configured: "/etc/haproxy/conf\n", ...file(1, "/etc/haproxy/conf.d/10-api.cfg") };
     const { config, filesSeen } = seen(parts, "/etc/haproxy/conf");
     assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /etc/haproxy/conf.d/10-api.cfg instead"]);
   });
-  it("a link that is declared leads to what haproxy reads, whose name is shown", () => {
+  it("may be the target of a declared link, and are shown by haproxy's path", () => {
     const facts = seen({ configured: "/srv/lb.cfg\n", ...file(1, "/run/lb.cfg", "a\n", "/srv/lb.cfg") });
     assert.deepEqual(pathsOf(facts), ["/run/lb.cfg"]);
   });
-  it("others than the declared one are told", () => {
+  it("are reported if they are not the declared file", () => {
     const { config, filesSeen } = seen({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
     assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /opt/a.cfg and /opt/b\\x1b.cfg instead"]);
   });
-  it("a declared one that nothing leads to is not what haproxy reads", () => {
+  it("do not match a declared path that does not exist", () => {
     const { config, filesSeen } = seen({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
     assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /opt/a.cfg instead"]);
   });
   for (const state of ["absent", "large", "unreadable"])
-    it(`one of several is ${state}: none is edited, and it is named`, () => {
+    it(`are not edited if one of them is ${state}, which is reported`, () => {
       const { config, filesSeen } = seen({ ...file(1, declared), ...file(2, "/etc/haproxy/b.cfg", { state }) });
       assert.deepEqual([config.files, filesSeen], [[], `/etc/haproxy/b.cfg: ${state}`]);
     });
-  it("Preflight tells what is read instead", () => {
+  it("are listed by Preflight if they are not the declared file", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const balancers = { ...world.balancers, "lb-0.example.com": seen(file(1, "/opt/a.cfg")) };
     assert.deepEqual(judge({ ...world, balancers }, change, mastersOf(4)).refusals, [
@@ -84,8 +81,8 @@ describe("the files", () => {
   });
 });
 
-describe("how it runs", () => {
-  it("the words a check needs too, one a line", () =>
+describe("the haproxy process", () => {
+  it("has the options that a configuration check needs, one per line", () =>
     assert.deepEqual(seen({ options: "-C\n/etc/my haproxy\n-dr" }).options, ["-C", "/etc/my haproxy", "-dr"]));
   for (const [words, workers] of [
     ["/usr/sbin/haproxy\n-Ws\n-f\n/a", true],
@@ -94,7 +91,7 @@ describe("how it runs", () => {
     ["/usr/sbin/haproxy\n-f\n/etc/-Ws\n-p\n-Wsx", false],
     ["", false],
   ] as const)
-    it(`workers: ${words.replaceAll("\n", " ") || "no process"}`, () =>
+    it(`detects master-worker mode from: ${words.replaceAll("\n", " ") || "no process"}`, () =>
       assert.equal(seen({ words: `${words}\n` }).workers, workers));
   for (const [socket, path, admin] of [
     ["0 /run/haproxy/admin.sock", "/run/haproxy/admin.sock", true],
@@ -102,28 +99,28 @@ describe("how it runs", () => {
     ["0 /run/my haproxy/s", "/run/my haproxy/s", true],
     ["", "", false],
   ] as const)
-    it(`socket "${socket}"`, () => {
+    it(`parses the socket "${socket}"`, () => {
       const facts = seen({ socket: `${socket}\n` });
       assert.deepEqual([facts.socket, facts.admin], [path, admin]);
     });
-  it("the program that runs, whatever it is", () => {
+  it("reports the running binary, whatever its name", () => {
     assert.equal(seen().program, "/usr/sbin/haproxy");
     assert.equal(seen({ program: "/usr/bin/docker" }).program, "/usr/bin/docker");
     assert.equal(seen({ program: "" }).program, "haproxy");
   });
-  it("who listens: the header alone is nobody", () => {
+  it("is not listening if ss prints only its header", () => {
     assert.equal(seen().listening, true);
     assert.equal(seen({ listening: "State  Recv-Q Send-Q Local Address:Port Peer Address:Port\n" }).listening, false);
     assert.equal(seen({ listening: "sh: ss: not found\n" }).listening, false);
   });
-  it("names as that host resolves them; one that nobody knows has no address", () =>
+  it("has the addresses that the host resolves, and none for an unknown name", () =>
     assert.deepEqual(seen({ aliases: "Master-1.example.com 192.168.55.12 fd00::12\nother.example.com\n" }).aliases, {
       "master-1.example.com": ["192.168.55.12", "fd00::12"],
       "other.example.com": [],
     }));
 });
 
-describe("written by us and not loaded", () => {
+describe("detecting an edit that haproxy has not loaded", () => {
   const parts = (written: number, kept: number | "", born: number | "" = startedAt): Record<string, Given> => ({
     born: `${born}\n`,
     "written:1": `${written}\n`,
@@ -147,7 +144,7 @@ describe("written by us and not loaded", () => {
     ["a process of no age that could be told", parts(probedAt, probedAt, 0), false],
   ];
   for (const [what, given, unloaded] of cases) it(what, () => assert.equal(seen(given).unloaded, unloaded));
-  it("any of several files counts", () => {
+  it("checks every configuration file", () => {
     const second = { ...file(2, "/etc/haproxy/b.cfg"), "written:2": `${probedAt}\n`, "kept:2": `${probedAt}\n` };
     assert.equal(seen(second).unloaded, true);
     assert.equal(seen({ ...second, "written:2": `${startedAt - 9}\n` }).unloaded, false);

@@ -1,7 +1,4 @@
-/**
- * The probe of a load balancer, run by real shells on a played host: what it reads of a running haproxy's command line
- * and files.
- */
+/** Runs the load balancer probe in real shells on a fake host, to test how it reads haproxy's command line and files. */
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
@@ -28,7 +25,7 @@ const hosts: PlayedHost[] = [];
 after(() => hosts.forEach((host) => host.remove()));
 beforeEach(() => fresh());
 
-/** A host whose haproxy prints its words and its environment, and whose other fakes answer nothing. */
+/** Creates a host whose fake haproxy prints its arguments and environment. The other fake programs print nothing. */
 function fresh(more: readonly string[] = ["bash"]): void {
   host = new PlayedHost(more);
   hosts.push(host);
@@ -38,10 +35,10 @@ function fresh(more: readonly string[] = ["bash"]): void {
   host.fake("sbin/haproxy", print);
   host.fake("haproxy", print);
 }
-/** systemd says of the unit that it runs as this process. */
+/** Makes systemd report this PID as the unit's main process. */
 const unitRunsAs = (pid: string): void =>
   host.unit({ LoadState: "loaded", ActiveState: "active", CanReload: "yes", MainPID: pid });
-/** A haproxy runs with these words, in the folder of the host unless another is given. */
+/** Starts a fake haproxy with these arguments. Its working folder defaults to the host's folder. */
 const startHaproxy = (words: readonly string[], options: Parameters<PlayedHost["process"]>[1] = {}): void =>
   unitRunsAs(
     host.process(["/usr/sbin/haproxy", ...words], { exe: host.at("sbin/haproxy"), cwd: host.folder, ...options }),
@@ -49,9 +46,9 @@ const startHaproxy = (words: readonly string[], options: Parameters<PlayedHost["
 
 interface ProbeAnswer {
   readonly facts: BalancerFacts;
-  /** Paths of the files, in order, below the host's folder. */
+  /** The paths of the files, in order, relative to the host's folder. */
   readonly paths: readonly string[];
-  /** What the check of haproxy was given, and its environment. */
+  /** The arguments and environment of haproxy's configuration check. */
   readonly check: readonly string[];
   part(name: string): string;
 }
@@ -77,7 +74,7 @@ const checked = (seen: ProbeAnswer): readonly string[] =>
 
 describe("the script", () => {
   for (const shell of shells)
-    it(`is understood by ${shell}, whatever is declared`, () => {
+    it(`is valid syntax for ${shell}, whatever the settings contain`, () => {
       const odd = {
         ...asked,
         config: "/a b/$(x)'.cfg",
@@ -88,7 +85,7 @@ describe("the script", () => {
       for (const options of [asked, odd, { ...asked, api: "api.example.com:443" }])
         assert.equal(syntaxOf(balancerProbe(options), shell), "");
     });
-  it("portOf", () => {
+  it("extracts the port from host:port", () => {
     for (const [api, port] of [
       ["192.168.55.5:8443", "8443"],
       ["[fd00::5]:443", "443"],
@@ -96,7 +93,7 @@ describe("the script", () => {
     ] as const)
       assert.equal(portOfApi(api), port);
   });
-  it("asks DNS about masters that are declared by name, those that leave too", () => {
+  it("resolves masters that are declared by name, including those being retired", () => {
     const change = changeWithout(4, [3]);
     const entry = change.settings.loadBalancers["lb-0.example.com"];
     assert.ok(entry?.kind === "haproxy");
@@ -116,7 +113,7 @@ describe("the script", () => {
 });
 
 for (const shell of shells)
-  describe(`the command line, read by ${shell}`, () => {
+  describe(`parsing haproxy's command line (${shell})`, () => {
     const cases: [what: string, words: readonly string[], paths: readonly string[], options: readonly string[]][] = [
       ["-f", ["-Ws", "-f", "a.cfg", "-p", "/run/haproxy.pid"], ["a.cfg"], []],
       ["-f a -f b -- c d", ["-f", "a.cfg", "-f", "b.cfg", "--", "c.cfg", "-f"], ["a.cfg", "b.cfg", "c.cfg", "-f"], []],
@@ -155,7 +152,7 @@ for (const shell of shells)
         assert.equal(seen.facts.program, host.at("sbin/haproxy"));
         assert.equal(seen.facts.workers, words.includes("-Ws"));
       });
-    it("a folder: its *.cfg in byte order, none that is hidden, no folder", async () => {
+    it("expands a folder to its *.cfg files in byte order, without hidden files and subfolders", async () => {
       for (const path of [
         "conf.d/b.cfg",
         "conf.d/B.cfg",
@@ -171,7 +168,7 @@ for (const shell of shells)
       assert.deepEqual(seen.paths, ["conf.d/10 a.cfg", "conf.d/B.cfg", "conf.d/b.cfg", "z.cfg"]);
       assert.equal(seen.facts.config.files.length, 4);
     });
-    it("-C: relative files begin there, and the check is given it too", async () => {
+    it("resolves relative files against -C, and passes -C to the check", async () => {
       host.file("etc/a.cfg", "#\n");
       startHaproxy(["-C", "etc", "-f", "a.cfg"]);
       const seen = await probeBalancer({ config: host.at("etc/a.cfg") }, shell);
@@ -179,7 +176,7 @@ for (const shell of shells)
       startHaproxy(["-C", host.at("etc"), "-f", "a.cfg"], { cwd: "/" });
       assert.deepEqual((await probeBalancer({ config: host.at("etc/a.cfg") }, shell)).paths, ["etc/a.cfg"]);
     });
-    it("without a process: the declared file, by the PATH's haproxy", async () => {
+    it("uses the declared file and the haproxy on PATH if no process is running", async () => {
       host.file("haproxy.cfg", "#\n");
       const seen = await probeBalancer({}, shell);
       assert.deepEqual([seen.paths, seen.facts.program, seen.facts.options], [["haproxy.cfg"], "haproxy", []]);
@@ -187,20 +184,20 @@ for (const shell of shells)
     });
   });
 
-describe("the program", () => {
-  it("of 1.5's wrapper: haproxy beside it", async () => {
+describe("the binary", () => {
+  it("is the haproxy next to the wrapper in version 1.5", async () => {
     host.file("a.cfg", "#\n");
     host.fake("sbin/haproxy-systemd-wrapper", "exit 9");
     startHaproxy(["-f", "a.cfg", "-p", "/run/haproxy.pid"], { exe: host.at("sbin/haproxy-systemd-wrapper") });
     const seen = await probeBalancer({ config: host.at("a.cfg") });
     assert.deepEqual([seen.facts.program, seen.facts.valid], [host.at("sbin/haproxy"), true]);
   });
-  it("that an update has replaced", async () => {
+  it("is found after an update has replaced it", async () => {
     host.file("a.cfg", "#\n");
     startHaproxy(["-f", "a.cfg"], { exe: `${host.at("sbin/haproxy")} (deleted)` });
     assert.equal((await probeBalancer({ config: host.at("a.cfg") })).facts.program, host.at("sbin/haproxy"));
   });
-  it("its exit code and what it says are haproxy's judgement", async () => {
+  it("decides by its exit code and output whether the configuration is valid", async () => {
     host.file("a.cfg", "#\n");
     host.fake("sbin/haproxy", 'echo "HA-Proxy version 1.5.18 2016/05/10"; echo "[ALERT] bad" >&2; exit 1');
     startHaproxy(["-f", "a.cfg"]);
@@ -210,7 +207,7 @@ describe("the program", () => {
   });
 });
 
-describe("the check has the unit's environment", () => {
+describe("the environment of the configuration check", () => {
   const environ = {
     MASTER0: `192.168.55.8 "and" it's $HOME\\`,
     LINES: "a\nb",
@@ -225,7 +222,7 @@ describe("the check has the unit's environment", () => {
     LISTEN_FDS: "2",
     LC_ALL: "de_DE.UTF-8",
   };
-  it("whatever stands in a variable, without what would make it a reload", async () => {
+  it("has the unit's variables with any content, except those that signal a reload", async () => {
     host.file("a.cfg", "#\n");
     startHaproxy(["-f", "a.cfg"], { environ });
     const { check } = await probeBalancer({ config: host.at("a.cfg") });
@@ -233,7 +230,7 @@ describe("the check has the unit's environment", () => {
       assert.ok(check.includes(line), line);
     assert.doesNotMatch(check.join("\n"), /MWORKER|CFGFILES|PROCESSES|NOTIFY|WATCHDOG|LISTEN_|de_DE|not a name/);
   });
-  it("without bash, ours", async () => {
+  it("is the script's own environment if bash is missing", async () => {
     fresh([]);
     host.file("a.cfg", "#\n");
     startHaproxy(["-f", "a.cfg"], { environ });
@@ -243,8 +240,8 @@ describe("the check has the unit's environment", () => {
   });
 });
 
-describe("the files", () => {
-  it("what haproxy reads instead of the declared one is told", async () => {
+describe("the configuration files", () => {
+  it("reports the file that haproxy reads instead of the declared one", async () => {
     host.file("haproxy.cfg", "# declared\n");
     host.file("other.cfg", "# read\n");
     startHaproxy(["-f", "other.cfg"]);
@@ -254,7 +251,7 @@ describe("the files", () => {
       [[], `haproxy there reads ${host.at("other.cfg")} instead`],
     );
   });
-  it("a declared path that is not there at all does not stand for it", async () => {
+  it("does not accept a declared path that does not exist", async () => {
     host.file("other.cfg", "# read\n");
     startHaproxy(["-f", "other.cfg"]);
     const { facts } = await probeBalancer({ config: "/nowhere/at/all/haproxy.cfg" });
@@ -263,23 +260,23 @@ describe("the files", () => {
       [[], `haproxy there reads ${host.at("other.cfg")} instead`],
     );
   });
-  it("one that is gone", async () => {
+  it("reports a missing file", async () => {
     host.file("haproxy.cfg", "#\n");
     startHaproxy(["-f", "haproxy.cfg", "-f", "gone.cfg"]);
     assert.equal((await probeBalancer()).facts.filesSeen, `${host.at("gone.cfg")}: absent`);
   });
-  it("one that is larger than 4 MiB", async () => {
+  it("reports a file that is larger than 4 MiB", async () => {
     host.file("haproxy.cfg", "#".repeat(4 * 2 ** 20 + 1));
     startHaproxy(["-f", "haproxy.cfg"]);
     assert.equal((await probeBalancer()).facts.filesSeen, `${host.at("haproxy.cfg")}: large`);
   });
-  it("of a folder of 66 files 64 are read, and none is taken for all there is", async () => {
+  it("reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
     for (let n = 0; n < 66; n += 1) host.file(`conf.d/${String(n).padStart(3, "0")}.cfg`, "#\n");
     startHaproxy(["-f", "conf.d"]);
     const { facts } = await probeBalancer({ config: host.at("conf.d") });
     assert.deepEqual([facts.config.files, facts.filesSeen], [[], "the 65th file: large"]);
   });
-  it("when each was written, and when a copy of ours was last kept beside it", async () => {
+  it("reports each file's modification time and the time of its newest copy", async () => {
     const path = host.file("haproxy.cfg", "#\n");
     utimesSync(path, 1_700_000_000, 1_700_000_000);
     startHaproxy(["-f", "haproxy.cfg"]);
@@ -292,7 +289,7 @@ describe("the files", () => {
   });
 });
 
-describe("when the youngest process of the unit began", () => {
+describe("the start time of the unit's newest process", () => {
   const born = async (table: (main: string) => readonly string[]): Promise<number | undefined> => {
     host.file("haproxy.cfg", "#\n");
     startHaproxy(["-f", "haproxy.cfg"]);
@@ -303,16 +300,18 @@ describe("when the youngest process of the unit began", () => {
   };
   const near = (age: number | undefined, seconds: number): void =>
     assert.ok(age !== undefined && Math.abs(age - seconds) <= 2, `${age} is not ${seconds}`);
-  it("a worker, of a worker too, and nobody else's", async () =>
+  it("includes workers and their children, but not unrelated processes", async () =>
     near(
       await born((main) => ["1 0 9000", `${main} 1 5000`, `81 ${main} 300`, "82 81 120", "90 1 3", "91 90 2"]),
       120,
     ));
-  it("the main process alone", async () => near(await born((main) => ["1 0 9000", `${main} 1 5000`, "90 1 3"]), 5000));
-  it("nothing when it is not there", async () => assert.equal(await born(() => ["1 0 9000", "90 1 3"]), undefined));
+  it("is that of the main process if it has no workers", async () =>
+    near(await born((main) => ["1 0 9000", `${main} 1 5000`, "90 1 3"]), 5000));
+  it("is unknown if the main process does not exist", async () =>
+    assert.equal(await born(() => ["1 0 9000", "90 1 3"]), undefined));
 });
 
-describe("its stats socket", () => {
+describe("the stats socket", () => {
   const cases: [what: string, lines: readonly string[], socket: string][] = [
     ["level admin", ["stats socket /run/a mode 600 level admin expose-fd listeners"], "0 /run/a"],
     ["none said", ["stats socket /run/a"], "1 /run/a"],
@@ -338,7 +337,7 @@ describe("its stats socket", () => {
       assert.equal(seen.part("socket").trim(), socket);
     });
 
-  it("without any client there are no statistics, and it is said why", async () => {
+  it("gives no statistics without socat or Python, and reports why", async () => {
     host.file("haproxy.cfg", `global\n    stats socket ${host.at("s")} level admin\n`);
     startHaproxy(["-f", "haproxy.cfg"]);
     const seen = await probeBalancer();
@@ -348,7 +347,7 @@ describe("its stats socket", () => {
 });
 
 describe("names and the API", () => {
-  it("every name of a server line and every master that is declared by name, once, however it is written", async () => {
+  it("resolves each name on a server line and each declared master once, however it is written", async () => {
     host.fake(
       "getent",
       'echo "$*" >>"$HERE/asked"; case $2 in c.example.com) echo "10.0.0.2 STREAM c"; echo "10.0.0.2 DGRAM"; echo "10.0.0.1 STREAM" ;; esac',
@@ -366,7 +365,7 @@ describe("names and the API", () => {
     assert.deepEqual(facts.aliases["m0.example.com"], []);
     assert.deepEqual(facts.aliases["c.example.com"], ["10.0.0.1", "10.0.0.2"]);
   });
-  it("names that no DNS answers for keep nobody waiting", async () => {
+  it("does not hang on names that DNS does not answer", async () => {
     host.fake("getent", 'case $2 in dead-*) exec sleep 60 ;; *) echo "10.0.0.1 STREAM" ;; esac');
     const names = Array.from({ length: 8 }, (_, n) => `dead-${n}.example.com`);
     host.file("haproxy.cfg", `listen a\n${names.map((name) => `  server ${name} ${name}:80\n`).join("")}`);
@@ -378,7 +377,7 @@ describe("names and the API", () => {
       names.map(() => []),
     );
   });
-  it("a name that shares the port is asked for at this machine, and elsewhere where nothing answers here", async () => {
+  it("tries the API's host name at this machine first, and then at its DNS address", async () => {
     host.file("haproxy.cfg", "#\n");
     host.fake(
       "curl",
@@ -391,7 +390,7 @@ describe("names and the API", () => {
       /--resolve openshift\.example\.com:443:192\.168\.55\.5 https:\/\/openshift\.example\.com:443\/healthz\/ready/,
     );
   });
-  it("who listens on the API's port, and what it answers there", async () => {
+  it("checks for a listener on the API's port, and queries the API there", async () => {
     host.fake("ss", 'echo "$*" >>"$HERE/ss"; echo State; echo "LISTEN 0 9 *:443 *:*"');
     host.fake(
       "curl",

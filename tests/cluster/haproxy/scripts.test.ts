@@ -1,7 +1,7 @@
 /**
- * What is run on a load balancer, by real shells on a played host: systemctl, ss, ps, curl and socat are fakes, because
- * there is no haproxy that runs as a unit here, and the clock is one that `sleep` moves, so that a minute costs
- * nothing. The lab's tests run the same scripts on hosts that have all of it.
+ * Runs the load balancer scripts in real shells on a fake host. systemctl, ss, ps, curl and socat are fakes, because no
+ * haproxy unit runs here. `sleep` advances a fake clock, so waiting takes no time. The lab tests run the same scripts
+ * on hosts with the real programs.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -36,7 +36,7 @@ const orders = (): string[] => host.read("orders").split("\n").filter(Boolean);
 const states = (state: string, ...servers: { server: string }[]): string[] =>
   servers.map(({ server }) => `set server atomic-openshift-api/${server} state ${state}`);
 
-/** Rows of `show stat`, in the columns of 2.6. */
+/** The header of `show stat` in haproxy 2.6, which defines the columns for `row`. */
 const header = fixture("show-stat-2.6.csv").split("\n")[0] ?? "";
 const statsColumns = header.slice(2).split(",");
 const row = (server: string, values: Readonly<Record<string, string | number>> = {}): string => {
@@ -66,7 +66,7 @@ describe("every script", () => {
     first: { script: reloadScript("haproxy", true), reloads: true },
   };
   for (const shell of shells)
-    it(`is understood by ${shell}, whatever stands in it`, () => {
+    it(`is valid syntax for ${shell}, whatever its arguments contain`, () => {
       const scripts = [drainScript(drain), tellScript(odd, [odd]), proofScript(proof), reloadScript("h@x", false)];
       for (const script of scripts) assert.equal(syntaxOf(script, shell), "");
     });
@@ -78,7 +78,7 @@ describe("tellScript", () => {
     ["1.5", fixture("set-server-1.5.txt")],
     ["2.6", fixture("set-server-2.6.txt")],
   ] as const)
-    it(`each order in its turn, to that socket; ${release} answers with an empty line`, async () => {
+    it(`sends each command to the socket in order; ${release} responds with an empty line`, async () => {
       host.file("ok", answer);
       host.socket("", 'set*) cat "$HERE/ok" ;;');
       assert.deepEqual(await answerTo("set server a/b state ready", "set server a/c state ready"), {
@@ -97,7 +97,7 @@ describe("tellScript", () => {
     "disable-server-unknown.txt",
     "disable-server-unknown-backend.txt",
   ])
-    it(`a refusal ends it: ${refusal}`, async () => {
+    it(`stops at a rejected command: ${refusal}`, async () => {
       host.file("no", fixture(refusal));
       host.socket("", '*b*) cat "$HERE/no" ;;');
       const { code, stdout } = await answerTo("order a", "order b", "order c");
@@ -107,7 +107,7 @@ describe("tellScript", () => {
       assert.equal(first, `haproxy was told: order b; it said: ${fixture(refusal).split("\n")[0] ?? ""}`);
       assert.ok(more.length < 5);
     });
-  it("a socket that does not answer is no consent", async () => {
+  it("fails if the socket does not respond", async () => {
     host.fake("socat", 'echo "socat: E connect: Connection refused" >&2; exit 1');
     const { code, stdout } = await answerTo("order a");
     assert.deepEqual(
@@ -115,11 +115,11 @@ describe("tellScript", () => {
       [87, "haproxy was told: order a; it said: socat: E connect: Connection refused\n"],
     );
   });
-  it("an empty answer of a client that failed neither", async () => {
+  it("fails if the client fails without any output", async () => {
     host.fake("socat", "exit 1");
     assert.deepEqual((await answerTo("order a")).code, 87);
   });
-  it("without a client it is said that there is none", async () =>
+  it("reports that neither socat nor Python is installed", async () =>
     assert.match((await answerTo("order a")).stdout, /it said: neither socat nor python is on this host/));
 });
 
@@ -134,7 +134,7 @@ describe("drainScript", () => {
     return host.run(drainScript({ ...all, then: [], seconds: 60, still: 60, ...more }), shell);
   };
   const lines = ({ stdout }: Answer): string[] => stdout.split("\n").filter(Boolean);
-  /** Connections to the servers as the seconds go by, below the header of ss. */
+  /** Sets the number of connections that the fake ss reports at each second. */
   const falling = (...counts: readonly number[]): void => {
     const list = (n: number) => `Recv-Q Send-Q Local Peer\n${"0 0 192.168.55.5:40000 192.168.55.21:8443\n".repeat(n)}`;
     counts.forEach((count, at) => host.file(`open.${at}`, list(count)));
@@ -145,7 +145,7 @@ describe("drainScript", () => {
   };
 
   for (const shell of shells)
-    it(`tells the open connections when they change, and ends when none is left (${shell})`, async () => {
+    it(`prints the number of connections when it changes, and stops at zero (${shell})`, async () => {
       falling(3, 3, 1, 0);
       const answer = await drain({}, shell);
       assert.deepEqual(
@@ -155,7 +155,7 @@ describe("drainScript", () => {
       assert.deepEqual(orders(), states("drain", m3));
       assert.match(host.read("asked"), /^-tn state established \( dst 192\.168\.55\.21:8443 \)$/m);
     });
-  it("of several servers all connections, by address and port", async () => {
+  it("counts the connections to all servers, by address and port", async () => {
     falling(1, 0);
     await drain({ peers: ["192.168.55.21:8443", "[fd00::21]:443"] });
     assert.match(
@@ -163,33 +163,33 @@ describe("drainScript", () => {
       /^-tn state established \( dst 192\.168\.55\.21:8443 or dst \[fd00::21\]:443 \)$/m,
     );
   });
-  it("where a reload took the server out nobody is told anything", async () => {
+  it("sends no commands if a reload has already removed the server", async () => {
     falling(2, 0);
     assert.deepEqual(lines(await drain({ socket: "", servers: [] })), ["sessions 2 0", "sessions 0 1"]);
     assert.deepEqual(orders(), []);
   });
-  it("none at the begin: it ends at once", async () => {
+  it("finishes at once if there are no connections", async () => {
     falling(0);
     assert.deepEqual(lines(await drain({ then: states("maint", m3) })), ["sessions 0 0"]);
     assert.deepEqual(orders(), [...states("drain", m3), ...states("maint", m3)]);
   });
-  it("the wait ends early when no session has ended for a while", async () => {
+  it("stops waiting when no session has closed for a while", async () => {
     falling(5, 4, 4, 2);
     assert.deepEqual(lines(await drain({ still: 6 })), ["sessions 5 0", "sessions 4 1", "sessions 2 3"]);
     assert.equal(host.read("asked").trimEnd().split("\n").length, 10);
   });
-  it("every ten seconds a line, and an end when the time is over; then what comes next", async () => {
+  it("prints a line every ten seconds, and continues with the next commands after the timeout", async () => {
     falling(2);
     const answer = await drain({ seconds: 25, then: states("maint", m3) });
     assert.deepEqual([answer.code, lines(answer)], [0, ["sessions 2 0", "sessions 2 10", "sessions 2 20"]]);
     assert.deepEqual(orders(), [...states("drain", m3), ...states("maint", m3)]);
     assert.equal(host.read("asked").trimEnd().split("\n").length, 26);
   });
-  it("no time to wait: one look", async () => {
+  it("checks once if the timeout is zero", async () => {
     falling(2);
     assert.deepEqual(lines(await drain({ seconds: 0 })), ["sessions 2 0"]);
   });
-  it("an order that is refused: exit 87, the earlier ones undone, nothing waited for", async () => {
+  it("exits with 87 at a rejected command, undoes the earlier ones, and does not wait", async () => {
     falling(2);
     host.file("no", fixture("disable-server-unknown.txt"));
     host.socket(rows(row("master3")), '*master3*drain) cat "$HERE/no" ;;');
@@ -201,7 +201,7 @@ describe("drainScript", () => {
     );
     assert.deepEqual(orders(), [...states("drain", m1, m3), ...states("ready", m1, m3)]);
   });
-  it("of those behind the time an order that is refused takes nothing back", async () => {
+  it("undoes nothing if a command after the wait is rejected", async () => {
     falling(0);
     host.socket(rows(row("master3")), "*maint) echo no ;;");
     const { code, stdout } = await drain({ then: states("maint", m3) });
@@ -211,13 +211,13 @@ describe("drainScript", () => {
     );
     assert.deepEqual(orders(), states("drain", m3).concat(states("maint", m3)));
   });
-  it("an ss that cannot tell: nobody knows, and the time is waited for", async () => {
+  it("reports an unknown number and waits until the timeout if ss fails", async () => {
     falling(3);
     host.clock('[ "$now" != 2 ] || printf "#!/bin/sh\\nexit 1\\n" >"$HERE/bin/ss"');
     const answer = await drain({ seconds: 14 });
     assert.deepEqual([answer.code, lines(answer)], [0, ["sessions 3 0", "sessions unknown 2", "sessions unknown 12"]]);
   });
-  it("a socket that does not answer ends it before anything is waited for", async () => {
+  it("fails before waiting if the socket does not respond", async () => {
     falling(3);
     host.fake("socat", "exit 1");
     const { code, stdout } = await drain();
@@ -255,7 +255,7 @@ describe("reloadScript", () => {
         const first = message.startsWith("restart") ? "reset-failed haproxy.service\n" : "";
         assert.equal(host.read("told"), `${first}${message}\n`);
       });
-  it("a failure: exit 88, what systemctl said, and the end of the journal", async () => {
+  it("exits with 88 on failure, and prints systemctl's error and the end of the journal", async () => {
     const { code, stdout } = await load(false, {}, 'echo "Job for haproxy.service failed." >&2; exit 1');
     assert.equal(code, balancerExitCodes.reload);
     assert.equal(
@@ -296,27 +296,27 @@ describe("proofScript", () => {
   const waited = (): number => Number(host.read("clock"));
 
   for (const shell of shells)
-    it(`proved at once: silent, and nobody waits (${shell})`, async () => {
+    it(`prints nothing and does not wait if the state is already correct (${shell})`, async () => {
       assert.deepEqual(await proved({}, shell), { code: 0, stdout: "", stderr: "" });
       assert.deepEqual([orders(), waited()], [["show stat"], 0]);
     });
   describe("on the standby of a keepalived pair", () => {
     const standby = { api: "192.168.55.7:8443", standbyFor: "192.168.55.7" };
     beforeEach(() => void host.fake("ip", "echo 192.168.55.7 dev eth0"));
-    it("the API is asked only once the address has moved here", async () => {
+    it("checks the API only after the virtual IP has moved to this host", async () => {
       host.fake("curl", "printf 'no\\n503'");
       assert.deepEqual(await proved(standby), { code: 0, stdout: "", stderr: "" });
       host.fake("ip", "echo local 192.168.55.7 dev lo");
       assert.match((await proved(standby)).stdout, /HTTP 503/);
     });
-    it("its partner's answer makes up neither for a server nor for its socket", async () => {
+    it("still checks the standby's own servers and listening socket", async () => {
       host.fake("ss", "echo State; case $2 in sport*) echo LISTEN ;; esac");
       assert.equal((await proved(standby)).stdout, "nothing listens at 192.168.55.7, port 8443\n");
       host.socket(rows(row("master0"), row("master1", { status: "DOWN" })));
       assert.match((await proved(standby)).stdout, /master1 is DOWN/);
     });
   });
-  it("looks until it is so", async () => {
+  it("polls until the state is correct", async () => {
     host.file("better", rows(...good));
     host.socket(rows(row("master0", { status: "DOWN" }), row("master1")));
     host.clock('[ "$now" != 2 ] || mv "$HERE/better" "$HERE/stat"');
@@ -390,7 +390,7 @@ describe("proofScript", () => {
         assert.equal(waited(), 1);
       });
 
-  it("everything that is not so is told", async () => {
+  it("reports every server that is in the wrong state", async () => {
     host.socket(rows(row("master0", { status: "DOWN" }), row("master3")));
     const { stdout } = await proved({ wanted: [...up, { be: "gone", server: m3 }] });
     assert.equal(
@@ -400,11 +400,11 @@ describe("proofScript", () => {
         .join(""),
     );
   });
-  it("out: drained or in maintenance", async () => {
+  it("accepts a draining server or one in maintenance as out", async () => {
     host.socket(rows(row("master0", { status: "DRAIN" }), row("master1", { status: "MAINT" })));
     assert.equal((await proved({ wanted: [m0, m1].map((server) => ({ be: "out", server })) })).code, 0);
   });
-  it("up: unchecked, and by what it tracks", async () => {
+  it("accepts a server without a health check, or one that tracks another, as up", async () => {
     host.socket(
       rows(
         row("master0", { status: "no check", check_status: "" }),
@@ -413,24 +413,24 @@ describe("proofScript", () => {
     );
     assert.equal((await proved()).code, 0);
   });
-  it("without a socket the API alone proves", async () => {
+  it("checks only the API if there is no stats socket", async () => {
     host.fake("socat", "exit 1");
     assert.equal((await proved({ socket: "" })).code, 0);
     host.fake("curl", "printf 'no\\n503'");
     assert.equal((await proved({ socket: "" })).code, balancerExitCodes.unproved);
   });
-  it("asks the API where it was told to", async () => {
+  it("queries the API at the given address", async () => {
     host.fake("curl", `printf '%s\\n' "$@" >"$HERE/curl"; printf 'ok\\n200'`);
     await proved({ api: "[fd00::5]:443" });
     assert.match(host.read("curl"), /^https:\/\/\[fd00::5\]:443\/healthz\/ready$/m);
   });
-  it("a reload that brought a process: its children count, others' do not", async () => {
+  it("requires a new process after a reload, and counts only the unit's own processes", async () => {
     assert.equal((await proved({ first: { script: ":", reloads: true } })).code, 0);
     host.fake("ps", 'echo "77 1 5000"; echo "99 1 0"');
     assert.equal((await proved({ first: { script: ":", reloads: true } })).code, balancerExitCodes.unproved);
   });
 
-  it("what comes first comes first, and ends it where it fails", async () => {
+  it("applies the change first, and stops if that fails", async () => {
     host.unit({ ActiveState: "active", MainPID: "77", CanReload: "yes" }, "echo no; exit 1");
     const { code, stdout } = await proved({ first: { script: reloadScript("haproxy", false), reloads: true } });
     assert.deepEqual([code, stdout, orders()], [balancerExitCodes.reload, "systemctl reload haproxy: no\n", []]);
@@ -438,7 +438,7 @@ describe("proofScript", () => {
     const refused = await proved({ first: { script: tellScript("/run/s", states("ready", m1)), reloads: false } });
     assert.deepEqual([refused.code, orders()], [balancerExitCodes.refused, states("ready", m1)]);
   });
-  it("orders, a reload and the proof in one", async () => {
+  it("sends commands, reloads and verifies in one script", async () => {
     const script = `${tellScript("/run/s", states("ready", m1))}\n${reloadScript("haproxy", false)}`;
     assert.equal((await proved({ first: { script, reloads: true } })).code, 0);
     assert.deepEqual(
@@ -447,7 +447,7 @@ describe("proofScript", () => {
     );
   });
 
-  /** Of the recorded statistics: file → what is said of each server that should be up. */
+  /** For each recorded statistics file: the expected message for each server that should be up. */
   const recorded: Record<string, Record<string, string>> = {
     "show-stat-2.6.csv": { master0: "", master1: "is DOWN 1/2", master2: "is MAINT" },
     "show-stat-1.5.csv": { master0: "", master1: "is DOWN 1/2", master2: "is MAINT" },

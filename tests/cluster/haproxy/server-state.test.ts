@@ -1,4 +1,4 @@
-/** Pools that lead to a master's API, and whom a restart of it would silence. */
+/** Tests which pools lead to a master's API, and which would be unavailable while that API restarts. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { servedAlone } from "../../../providers/cluster/haproxy/server-state.ts";
@@ -18,20 +18,20 @@ const api = `listen api
 `;
 const configOf = (text: string) => new HaproxyConfig([{ path: "/etc/haproxy/haproxy.cfg", text }]);
 
-describe("a line without a port takes the client's", () => {
+describe("a server line without a port uses the port that the client connected to", () => {
   const config = (ports: readonly number[]) =>
     configOf(
       `${api}listen apps\n${ports.map((port) => `    bind *:${port}\n`).join("")}    server master-1 192.0.2.11 check port 80\n`,
     );
-  it("the router's pool is none of the API", () => {
+  it("the router's pool is not an API pool", () => {
     assert.deepEqual(servedAlone(config([80, 443]), host, [three]), []);
     assert.equal(apiLines(config([80, 443]), host).length, 1);
   });
-  it("one behind the API's port is", () =>
+  it("a pool that binds the API's port is an API pool", () =>
     assert.deepEqual(servedAlone(config([8443]), host, [three]), ["listen apps"]));
 });
 
-it("two lines of one name are two servers", () => {
+it("two lines with the same name are two servers", () => {
   const config = configOf(api.replace("server master-3", "server master-2"));
   assert.deepEqual(servedAlone(config, host, [three]), []);
   assert.deepEqual(
@@ -40,7 +40,7 @@ it("two lines of one name are two servers", () => {
   );
 });
 
-it("a pool that the leaving master served alone is left empty once that is accepted", () => {
+it("a pool that only the retired master served is left empty if that is acknowledged", () => {
   const section = "listen master-3-alone\n    bind *:18443\n    server master-3 192.0.2.13:8443 check\n";
   assert.throws(() => dropHostServers(configOf(api + section), three, []), /acknowledge `lone-server:master-3-alone`/);
   const { config, dropped } = dropHostServers(configOf(api + section), three, ["lone-server:master-3-alone"]);
@@ -51,7 +51,7 @@ it("a pool that the leaving master served alone is left empty once that is accep
   assert.match(config.files[0]?.text ?? "", /listen master-3-alone\n {4}bind \*:18443\n$/);
 });
 
-it("names that share a port with the API's are found where they lead to it", () => {
+it("finds the SNI names that are routed to the API on a shared port", () => {
   const frontend = (rule: string) => `frontend https
     bind *:443
     tcp-request content accept if { req_ssl_hello_type 1 }

@@ -1,4 +1,4 @@
-/** A haproxy that binds the shared address of a keepalived pair: where it is asked, and what Preflight says. */
+/** Tests a haproxy that binds the virtual IP of a keepalived pair: where it is probed, and what Preflight reports. */
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { askAtApiPort } from "../../../providers/engine/model/api-ports.ts";
@@ -21,7 +21,7 @@ const [name, shared] = ["lb-0.example.com", "192.168.55.7:8443"];
 const silent = { through: "healthz/ready\n\n000\n" };
 const standby = { standby: "192.168.55.7\n" };
 
-/** @param places what differs from a healthy answer at each of them; nothing answers anywhere else */
+/** @param places for each address, the parts that differ from a healthy response; other addresses do not respond */
 async function judged(bind: string, places: Record<string, Record<string, Given>>) {
   const { world, change } = removalPlanOf(4, [3]);
   const entry = change.settings.loadBalancers[name];
@@ -45,14 +45,14 @@ for (const [bind, api] of [
   ["api.example.com:8443", "api.example.com:8443"],
   [":::443", "192.168.55.5:443"],
 ] as const)
-  it(`bind ${bind} is asked at ${api}`, async () =>
+  it(`probes \`bind ${bind}\` at ${api}`, async () =>
     assert.deepEqual(await judged(bind, { [api]: {} }), { api, refused: "", note: undefined }));
 
 for (const [what, places, listening] of [
   ["answers", { "192.168.55.8:9443": {} }, true],
   ["is silent", { "192.168.55.8:9443": { ...silent, listening: "" } }, false],
 ] as const)
-  it(`a master's own API is not taken for its haproxy, which ${what}`, async () => {
+  it(`does not mistake a master's own API for its haproxy, which ${what}`, async () => {
     const { change } = removalPlanOf(4, [3]);
     const entry = change.settings.loadBalancers[name];
     assert.ok(entry?.kind === "haproxy");
@@ -64,14 +64,14 @@ for (const [what, places, listening] of [
     assert.deepEqual([facts.api, facts.listening, facts.through.ready], ["192.168.55.8:9443", listening, listening]);
   });
 
-it("the standby passes, and the preview tells what proves it", async () => {
+it("accepts the standby, and the preview says how it is verified", async () => {
   const { refused, note = "" } = await judged(shared, { [shared]: standby });
   assert.equal(refused, "");
   assert.match(note, /is the standby for 192\.168\.55\.7, .* proved by its statistics$/);
   const without = await judged(shared, { [shared]: { ...standby, stats: ["", 1] } });
   assert.match(without.note ?? "", /only proved to run and listen$/);
 });
-it("an address that it holds is preferred to its partner's", async () => {
+it("prefers an address that the host holds to its partner's address", async () => {
   const api = "10.0.0.5:8443";
   assert.deepEqual(await judged(`${shared},${api}`, { [shared]: standby, [api]: {} }), {
     api,
@@ -79,12 +79,12 @@ it("an address that it holds is preferred to its partner's", async () => {
     note: undefined,
   });
 });
-it("silence at the shared address is told with the line", async () => {
+it("reports the bind line if the virtual IP does not respond", async () => {
   assert.match((await judged(shared, {})).refused, /at 192\.168\.55\.7:8443 \(.*haproxy\.cfg line \d+\): repair it/);
   const { refused } = await judged(shared, { [shared]: { ...standby, ...silent } });
   assert.match(refused, /does not hold 192\.168\.55\.7; look at keepalived/);
 });
-it("an address from the environment is named, and `api` is asked for", async () =>
+it("asks for the `api` setting if the bind address is an environment variable", async () =>
   assert.match((await judged('"${VIP}:8443"', {})).refused, /it binds .*VIP.* line \d+\): name where it does/));
 
 const host = new PlayedHost();

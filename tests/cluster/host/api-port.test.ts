@@ -1,6 +1,4 @@
-/**
- * Where a master's API listens: as its configuration says it, in every form of YAML that people and OpenShift write.
- */
+/** Tests reading the API's port from master-config.yaml, in each YAML style that users and OpenShift write. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -36,5 +34,5 @@ for (const shell of ["dash", "bash"])
   describe(shell, () => {
     for (const [what, [text, port]] of Object.entries(configurations))
       it(what, () => assert.equal(portIn(shell, text), `${port}\n`));
-    it("no file", () => assert.equal(portIn(shell), "8443\n"));
+    it("uses 8443 if the file is missing", () => assert.equal(portIn(shell), "8443\n"));
   });

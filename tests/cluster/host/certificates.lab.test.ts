@@ -1,4 +1,4 @@
-/** The probes of `doctor` in a real shell, with the lab's kubectl against a stand-in API. */
+/** Runs the probes of `doctor` in a real shell, with the lab's kubectl against a fake API. */
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { after, it } from "node:test";
@@ -14,7 +14,7 @@ const { probes } = sshDriver;
 const played = new PlayedHost(["mktemp"]);
 after(() => played.remove());
 
-/** Its /etc lies in the played host's folder. */
+/** A host whose /etc is redirected into the fake host's folder. */
 const host = {
   ask: (script: string) => played.run(script.replaceAll(" /etc/", ` ${played.at("etc")}/`)),
 } as unknown as RemoteHost;

@@ -49,9 +49,9 @@ it("recognizes the machine that this program runs on", () => {
 it("does not edit a file that is too large", () =>
   assert.equal(readTree({ "etc/hosts": "#".repeat(5 * 2 ** 20) }).readOnly, "it is larger than 4 MiB"));
 
-it("reports an answer that was cut off", () => assert.ok(!isReachable(parseHostsFileFacts(""))));
+it("reports truncated output", () => assert.ok(!isReachable(parseHostsFileFacts(""))));
 
-describe("the owner of the file", () => {
+describe("detecting which tool manages the file", () => {
   const [config, userData] = ["etc/cloud/cloud.cfg", "var/lib/cloud/instance/cloud-config.txt"];
   const cases: readonly (readonly [Record<string, string>, RegExp | undefined])[] = [
     [{ [config]: "manage_etc_hosts: True\r\n" }, /cloud-init/],

@@ -1,6 +1,4 @@
-/**
- * How a host is named in a text: the words are tried with JavaScript and with the real grep, which must say the same.
- */
+/** Tests the patterns that find a host in a text, with both JavaScript and the real grep, which must agree. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
@@ -9,7 +7,7 @@ import { hostPatterns, linesNaming } from "../../../providers/cluster/host/patte
 
 const words = hostPatterns("master-1.example.com", "192.168.55.21");
 
-/** Numbers of the lines that the hosts' grep finds. */
+/** Returns the numbers of the lines that grep matches, with the options used on hosts. */
 function grep(pattern: string, text: string): number[] {
   const { stdout, status } = spawnSync("grep", ["-aniE", "-e", pattern], {
     input: text,
@@ -67,9 +65,9 @@ describe("whole words", () => {
     "(?i)//master\\-1\\.example\\.com\\.au(:|\\z)",
     "",
   ];
-  for (const line of named) it(`names it: ${line}`, () => assert.ok(says(words.whole, line)));
-  for (const line of neighbours) it(`does not: ${line}`, () => assert.ok(!says(words.whole, line)));
-  it("a line that only comments names nobody", () =>
+  for (const line of named) it(`matches: ${line}`, () => assert.ok(says(words.whole, line)));
+  for (const line of neighbours) it(`does not match: ${line}`, () => assert.ok(!says(words.whole, line)));
+  it("ignores comment lines", () =>
     assert.deepEqual(
       linesNaming("# 192.168.55.21\n  ; 192.168.55.21\n! 192.168.55.21\nx 192.168.55.21 # y", words.whole),
       [4],
@@ -78,13 +76,13 @@ describe("whole words", () => {
 
 describe("short names", () => {
   for (const line of ["192.168.55.9 master-1", "10.0.0.1\tmaster-1\talias", "1 master-1 master-1.other.net"])
-    it(`names it: ${line}`, () => {
+    it(`matches: ${line}`, () => {
       assert.ok(says(words.short, line));
       assert.ok(!says(words.whole, line));
     });
   for (const line of ["1 master-1.other.net", "1 master-10", "1 xmaster-1", "1 a.master-1", "1 master-1-old"])
-    it(`does not: ${line}`, () => assert.ok(!says(words.short, line)));
-  it("none where another host has the same, where it is a number, or where the name is short already", () => {
+    it(`does not match: ${line}`, () => assert.ok(!says(words.short, line)));
+  it("are not used if another host shares them, if they are numbers, or if the name has no domain", () => {
     const { whole, short } = hostPatterns("m1.a.example.com", "10.0.0.1", { "m1.b.example.com": "10.0.0.2" });
     assert.equal(short, whole);
     assert.ok(!says(hostPatterns("10.example.com", "10.0.0.1").short, "10 20 30"));
@@ -95,9 +93,9 @@ describe("short names", () => {
 describe("an IPv6 address", () => {
   const six = hostPatterns("m1.example.com", "fd00::21").whole;
   for (const line of ["https://[fd00::21]:2379", "FD00::21 m", "x fd00::21: y", "fd00:0:0:0:0:0:0:21 m", "fd00::21"])
-    it(`names it: ${line}`, () => assert.ok(says(six, line)));
+    it(`matches: ${line}`, () => assert.ok(says(six, line)));
   for (const line of ["fd00::211", "fd00::21:1", "1:fd00::21", "afd00::21", "fd00::2"])
-    it(`does not: ${line}`, () => assert.ok(!says(six, line)));
+    it(`does not match: ${line}`, () => assert.ok(!says(six, line)));
 });
 
 const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/);
@@ -109,7 +107,7 @@ const address = fc.oneof(
     .map(([a, b]) => `fd00:${a.toString(16)}::${b.toString(16)}`),
 );
 
-it("whatever host it is, its own words are found between any others, and no longer or shorter word is", () =>
+it("matches the name and address of any host in any context, but no longer or shorter word", () =>
   fc.assert(
     fc.property(
       fc.array(fc.tuple(hostName, address), { minLength: 30, maxLength: 30 }),
@@ -120,7 +118,7 @@ it("whatever host it is, its own words are found between any others, and no long
         for (const [n, [name, value]] of hosts.entries()) {
           const { whole } = hostPatterns(name, value);
           const ipv6 = value.includes(":");
-          // a port cannot follow a bare IPv6 address
+          // A port cannot follow an IPv6 address without brackets.
           const behind = ipv6 && right === ":8443" ? "]:8443" : right;
           const text = [
             `${left}${name}${right}`,
@@ -132,7 +130,7 @@ it("whatever host it is, its own words are found between any others, and no long
             `a.${name}`,
           ].join("\n");
           assert.deepEqual(linesNaming(text, whole), [1, 2], JSON.stringify(text));
-          // the real one takes its time: a few of them
+          // The real grep is slow, so it checks only a few hosts.
           if (n < 4) assert.deepEqual(grep(whole, text), [1, 2], JSON.stringify(text));
         }
       },
@@ -140,7 +138,7 @@ it("whatever host it is, its own words are found between any others, and no long
     { numRuns: 12 },
   ));
 
-it("grep and JavaScript agree on any line of such pieces", () => {
+it("grep and JavaScript agree on random lines", () => {
   const pieces = [
     "master-1",
     ".example",

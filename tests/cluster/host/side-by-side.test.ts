@@ -14,7 +14,7 @@ after(() => host.remove());
 for (const shell of shells)
   it(`${shell} runs two lists of parts at the same time, and neither mixes nor loses their output`, async () => {
     const pipe = host.at(`pipe-${shell}`);
-    // the first list waits for the second, whose output is larger than a pipe's buffer
+    // The first list waits for the second, whose output is larger than a pipe's buffer.
     const first = `checked waits timeout 20 cat ${pipe}\npart input cat`;
     const second = `checked signals sh -c 'echo go >${pipe}; exit 3'\npart large head -c 200000 /dev/zero`;
     const { stdout } = await host.run(withFramedOutput(`mkfifo ${pipe}\n${sideBySide(first, second)}`), shell);

@@ -1,4 +1,4 @@
-/** Ansible agrees with the cases of the default inventory. */
+/** Checks that the real Ansible selects the same default inventory as the test cases expect. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -14,9 +14,9 @@ import {
 useCfgFolder();
 
 for (const example of defaultInventoryCases)
-  // its default lies below /etc, where no test writes
+  // Ansible's own default is under /etc, where tests must not write.
   if (example.path !== "system/hosts")
-    it(`${example.what}: as Ansible says`, () => {
+    it(`${example.what}: Ansible agrees`, () => {
       writeCaseFiles(example);
       const { environment, folder, home } = cfgSurroundings(example.environment);
       const dumped = execFileSync("ansible-config", ["dump"], {

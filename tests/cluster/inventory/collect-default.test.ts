@@ -1,4 +1,4 @@
-/** Which inventory Ansible takes by default, with real files. */
+/** Tests which inventory is selected by default, using real files. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
@@ -41,11 +41,11 @@ describe("the default inventory", () => {
     ["a line that Ansible does not understand", "a\nb", /cannot read \S+ansible\.cfg: line 5 is neither a section nor/],
   ];
   for (const [what, value, message] of refused)
-    it(`refused: ${what}`, () => {
+    it(`refuses ${what}`, () => {
       putCfgFile("checkout/ansible.cfg", cfgWithInventory(value));
       assert.throws(() => defaultInventory(cfgSurroundings()), { message });
     });
-  it("refused: a key in front of the first section", () => {
+  it("refuses a key before the first section", () => {
     putCfgFile("checkout/ansible.cfg", "inventory = ./hosts\n");
     assert.throws(
       () => defaultInventory(cfgSurroundings()),

@@ -43,9 +43,9 @@ import {
 let sshd: Sshd;
 let connections: Connections;
 let host: RemoteHost;
-/** The authorities, made once. */
+/** The folders of two CAs, which are created once for all tests. */
 let made: { cluster: string; foreign: string };
-/** Source and target, as /etc/etcd or /etc/origin/master of two hosts, with an awkward name. */
+/** The source and target folders, which represent two hosts. Their paths contain characters that need quoting. */
 let from: string;
 let to: string;
 const isRoot = process.getuid?.() === 0;
@@ -82,7 +82,7 @@ const takeSerialFile = async (stdin: Buffer, digest: string, over: Over = {}): P
   const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
   return (await host.run(takeSerial(options), { ...quick, stdin })).stdout;
 };
-/** It says no, for that reason, and nothing at the target is other than before. */
+/** Asserts that the work fails for this reason, and that the target is unchanged. */
 async function refuses(work: () => Promise<unknown>, reason: RegExp): Promise<void> {
   const was = inventoryOf(to);
   await assert.rejects(work, (error) => {
@@ -93,7 +93,7 @@ async function refuses(work: () => Promise<unknown>, reason: RegExp): Promise<vo
   });
   assert.deepEqual(inventoryOf(to), was);
 }
-/** The copy equals the source in kinds, modes, owners and contents, and no scratch file stays. */
+/** Asserts that the copy has the source's file types, modes, owners and contents, and that no temporary file remains. */
 function arrived(kept: readonly string[] = []): void {
   const source = inventoryOf(from);
   const target = inventoryOf(to);
@@ -104,14 +104,14 @@ function arrived(kept: readonly string[] = []): void {
   assert.deepEqual(others, ["ca.crt"]);
 }
 
-describe("etcd's CA, from its host", () => {
+describe("transferring etcd's CA from a host", () => {
   for (const [what, configuration] of [
     ["the lab's openssl.cnf", labConfiguration],
     ["openshift-ansible's openssl.cnf, with SAN from the environment", ansibleConfiguration],
     ["another's, whose section only default_ca names", labConfiguration.replaceAll("etcd_ca", "my-ca")],
     ["no openssl.cnf", undefined],
   ] as const)
-    test(`${what}: proved, put in place, index and serial as they were`, async () => {
+    test(`${what}: verifies and installs the CA without changing its index and serial`, async () => {
       etcdTree(from, made.cluster, "0A\n", configuration);
       const digest = treeDigest(from);
       const stdout = await take(await pack(from, ...tree), digest);
@@ -120,7 +120,7 @@ describe("etcd's CA, from its host", () => {
       arrived();
     });
 
-  test("owners and modes", { skip: !isRoot }, async () => {
+  test("preserves owners and modes", { skip: !isRoot }, async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     chownSync(join(from, "ca"), 998, 996);
     chownSync(join(from, "ca/serial"), 998, 996);
@@ -130,7 +130,7 @@ describe("etcd's CA, from its host", () => {
     arrived();
   });
 
-  test("what was there is kept, a run that did the same before included", async () => {
+  test("keeps the old CA, without overwriting an earlier copy from the same run", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     etcdTree(to, made.cluster, "05", labConfiguration);
     const old = inventoryOf(join(to, "ca"));
@@ -142,7 +142,7 @@ describe("etcd's CA, from its host", () => {
     arrived(["ca", "generated_certs"].flatMap((name) => [`${name}.before-${runName}`, `${name}.before-${runName}.1`]));
   });
 
-  test("a source without generated_certs: the target's are kept aside", async () => {
+  test("moves the target's generated_certs aside if the source has none", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     etcdTree(to, made.cluster, "05", labConfiguration);
     rmSync(join(from, "generated_certs"), { recursive: true });
@@ -151,7 +151,7 @@ describe("etcd's CA, from its host", () => {
     assert.ok(existsSync(join(to, `generated_certs.before-${runName}`)));
   });
 
-  test("trusted as the second of a bundle", async () => {
+  test("accepts a CA that is the second certificate of the trusted bundle", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     const bundle = ["foreign", "cluster"].map((name) => readFileSync(join(sshd.folder, name, "ca.crt"), "utf8"));
     writeFileSync(join(to, "ca.crt"), `# both\n${bundle.join("")}`);
@@ -159,7 +159,7 @@ describe("etcd's CA, from its host", () => {
     assert.equal(treeDigest(to), treeDigest(from));
   });
 
-  test("killed between any two of its renames: the next run converges, and all that was there is kept", async () => {
+  test("recovers in the next run after being killed between any two renames, and keeps the old CA", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     etcdTree(to, made.cluster, "05", labConfiguration);
     const old = [inventoryOf(join(to, "ca")), inventoryOf(join(to, "generated_certs"))];
@@ -168,7 +168,7 @@ describe("etcd's CA, from its host", () => {
     const script = takeEtcdAuthority({ members: [], root: ".", gzip: false, digest, run: runName, folder: to });
     for (const point of ["keep generated_certs\n", "keep ca\n"]) {
       assert.ok(script.includes(`\n${point}`));
-      // KILL runs no trap: the scratch folder stays, and the renames so far
+      // SIGKILL runs no trap, so the temporary folder and the completed renames remain.
       const killed = script.split(`\n${point}`).join(`\n${point}kill -9 $$\n`);
       await assert.rejects(host.run(killed, { ...quick, stdin }));
       assert.notEqual(treeDigest(to), digest);
@@ -188,10 +188,10 @@ describe("etcd's CA, from its host", () => {
   });
 });
 
-describe("etcd's CA, out of an archive", () => {
+describe("transferring etcd's CA from an archive", () => {
   const archive = (root: string, ...options: string[]): Buffer =>
     execFileSync("tar", [...options, "-cf", "-", "-C", root, "etc"], { maxBuffer: 1 << 27 });
-  /** A host's /etc, with the authority in a folder of it. */
+  /** Creates a host's /etc with the CA in the given folder. */
   const hostTree = (folder: string): string => {
     const root = join(from, "root");
     etcdTree(join(root, folder), made.cluster, "0A", ansibleConfiguration);
@@ -205,7 +205,7 @@ describe("etcd's CA, out of an archive", () => {
     ["etc/etcd", []],
     ["etc/origin/master/etc/etcd", ["-z"]],
   ] as const)
-    test(`${folder} ${options.join(" ")}: only that is taken, hard links within it as they are`, async () => {
+    test(`${folder} ${options.join(" ")}: extracts only the CA, and preserves hard links inside it`, async () => {
       const root = hostTree(folder);
       const digest = treeDigest(join(root, folder));
       await take(archive(root, ...options), digest, {
@@ -217,7 +217,7 @@ describe("etcd's CA, out of an archive", () => {
       assert.deepEqual(readdirSync(to).toSorted(), ["ca", "ca.crt", "generated_certs"]);
     });
 
-  test("a hard link to a file beside them, taken out with it", async () => {
+  test("handles a hard link to a file outside the CA by extracting that file too", async () => {
     const root = hostTree("etc/etcd");
     linkSync(join(root, "etc/sysconfig/docker"), join(root, "etc/etcd/generated_certs/docker"));
     const bytes = execFileSync("tar", ["-cf", "-", "-C", root, "etc/sysconfig", "etc/etcd"]);
@@ -228,7 +228,7 @@ describe("etcd's CA, out of an archive", () => {
     assert.equal(treeDigest(to), digest);
   });
 
-  test("a hard link to a file of the target, by a whole name or by `..`", async () => {
+  test("refuses a hard link to a file on the target, by absolute path or by `..`", async () => {
     const secret = join(realpathSync(sshd.folder), "secret");
     writeFileSync(secret, "secret");
     for (const linkname of [secret, `${"../".repeat(12)}${secret.slice(1)}`]) {
@@ -240,7 +240,7 @@ describe("etcd's CA, out of an archive", () => {
     }
   });
 
-  test("damaged: cut off, changed, empty, no archive at all, not in it", async () => {
+  test("refuses an archive that is truncated, corrupt, empty, not an archive, or lacks the CA", async () => {
     const root = hostTree("etc/etcd");
     const digest = treeDigest(join(root, "etc/etcd"));
     const whole = archive(root, "-z");
@@ -253,7 +253,7 @@ describe("etcd's CA, out of an archive", () => {
   });
 });
 
-describe("etcd's CA: nothing is put in place", () => {
+describe("etcd's CA is not installed if there is a problem", () => {
   const cases: [what: string, spoil: () => void, reason: RegExp][] = [
     [
       "a symbolic link in it",
@@ -320,14 +320,14 @@ describe("etcd's CA: nothing is put in place", () => {
       await refuses(() => take(bytes, digest === "links" ? "0".repeat(64) : digest), reason);
     });
 
-  test("another digest than was read", async () => {
+  test("the digest differs from the one that was read", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     const digest = treeDigest(from);
     writeFileSync(join(from, "ca/serial"), "0B");
     const bytes = await pack(from, ...tree);
     await refuses(() => take(bytes, digest), /what arrived is not what was read: did the authority change meanwhile\?/);
   });
-  test("no ca.crt that the cluster trusts, another than the CA's", async () => {
+  test("the trusted ca.crt is missing, or belongs to another CA", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     const bytes = await pack(from, ...tree);
     cpSync(join(made.foreign, "ca.crt"), join(to, "ca.crt"));
@@ -335,7 +335,7 @@ describe("etcd's CA: nothing is put in place", () => {
     rmSync(join(to, "ca.crt"));
     await refuses(() => take(bytes, treeDigest(from)), /which the cluster trusts, is not there/);
   });
-  test("a target folder that is not there; a source that is not there any more", async () => {
+  test("the target folder or the source is missing", async () => {
     etcdTree(from, made.cluster, "0A", labConfiguration);
     const bytes = await pack(from, ...tree);
     await assert.rejects(take(bytes, treeDigest(from), { folder: join(to, "gone") }), /gone is not there/);
@@ -351,20 +351,20 @@ describe("OpenShift's serial", () => {
     cpSync(join(made.cluster, "ca.key"), join(to, "ca.key"));
     writeFileSync(join(from, name), "3A7F", { mode: 0o640 });
   });
-  test("put in place with mode and owner, by a proof with the CA that is there", async () => {
+  test("is verified with the target's CA, and installed with its mode and owner", async () => {
     if (isRoot) chownSync(join(from, name), 998, 996);
     const stdout = await takeSerialFile(await pack(from, name), fileDigest(join(from, name)));
     assert.equal(stdout, `digest ${fileDigest(join(from, name))}\n`);
     assert.equal(inventoryOf(to)[name], inventoryOf(from)[name]);
     assert.deepEqual(readdirSync(to).toSorted(), ["ca.crt", "ca.key", name]);
   });
-  test("an older one is kept", async () => {
+  test("keeps a copy of the old serial", async () => {
     writeFileSync(join(to, name), "05\n");
     await takeSerialFile(await pack(from, name), fileDigest(join(from, name)));
     assert.equal(readFileSync(join(to, `${name}.before-${runName}`), "utf8"), "05\n");
     assert.equal(readFileSync(join(to, name), "utf8"), "3A7F");
   });
-  test("out of an archive", async () => {
+  test("can come from an archive", async () => {
     mkdirSync(join(from, "etc/origin/master"), { recursive: true });
     renameSync(join(from, name), join(from, "etc/origin/master", name));
     const bytes = execFileSync("tar", ["-czf", "-", "-C", from, "etc"]);
@@ -390,19 +390,19 @@ describe("OpenShift's serial", () => {
     ["the key of another", () => cpSync(join(made.foreign, "ca.key"), join(to, "ca.key")), /it cannot sign/],
   ];
   for (const [what, spoil, reason] of cases)
-    test(`${what}: nothing is put in place`, async () => {
+    test(`is not installed: ${what}`, async () => {
       writeFileSync(join(to, name), "05");
       spoil();
       const bytes = await pack(from, name);
       await refuses(() => takeSerialFile(bytes, fileDigest(join(from, name))), reason);
     });
-  test("another digest than was read", async () => {
+  test("is not installed if its digest differs from the one that was read", async () => {
     const bytes = await pack(from, name);
     await refuses(() => takeSerialFile(bytes, "0".repeat(64)), /did the serial change meanwhile/);
   });
 });
 
-describe("another signer", () => {
+describe("the folder of another CA", () => {
   const name = "logging";
   const takeIt = async (stdin: Buffer) =>
     host.run(takeFolder({ members: [], root: ".", gzip: false, run: runName, folder: to, name }), { ...quick, stdin });
@@ -411,17 +411,17 @@ describe("another signer", () => {
     writeFileSync(join(from, name, "ca.key"), "key", { mode: 0o600 });
   });
 
-  test("comes as it is", async () => {
+  test("is copied unchanged", async () => {
     await takeIt(await pack(from, name));
     assert.deepEqual(inventoryOf(join(to, name)), inventoryOf(join(from, name)));
     assert.deepEqual(readdirSync(to).sort(), ["ca.crt", name]);
   });
-  test("does not replace one that is there", async () => {
+  test("does not replace an existing folder", async () => {
     mkdirSync(join(to, name));
     await takeIt(await pack(from, name));
     assert.deepEqual(readdirSync(join(to, name)), []);
   });
-  test("with a link in it: refused, with the way round", async () => {
+  test("is refused if it contains a link, with instructions for a manual copy", async () => {
     symlinkSync("/etc/passwd", join(from, name, "link"));
     const packed = await pack(from, name);
     await assert.rejects(

@@ -1,5 +1,5 @@
 /**
- * When certificates end: the question by the real sh, the reader, and what Preflight makes of it is in
+ * Tests reading certificate expiry dates with a real shell. Preflight's use of the dates is tested in
  * `actions/etcd/health.test.ts`.
  */
 import assert from "node:assert/strict";
@@ -21,13 +21,13 @@ const dates = [short, long].map((pem) => {
 });
 const [soon, late] = [dates[0] ?? 0, dates[1] ?? 0];
 
-describe("asked on a host", () => {
+describe("reading certificates on a host", () => {
   const asked = async (shell: string, at = host) => {
     const { stdout } = await at.run(`${certificatesShell.replaceAll("/etc/etcd", at.at("etc"))}\ncertificates`, shell);
     return certificateFacts(stdout.replaceAll(at.at("etc"), "/etc/etcd"));
   };
   for (const shell of shells) {
-    it(`${shell}: a member's own file by its first certificate, authorities by the last to end`, async () => {
+    it(`${shell}: uses the first certificate of a member's file, and the latest expiry of a CA bundle`, async () => {
       host.file("etc/peer.crt", `Certificate:\n    Data:\n${short}${long}`);
       host.file("etc/server.crt", long.replaceAll("\n", "\r\n"));
       host.file("etc/ca.crt", `# old\n${short}# new\n${long}${short}`);
@@ -37,7 +37,7 @@ describe("asked on a host", () => {
         { path: "/etc/etcd/ca.crt", ends: late },
       ]);
     });
-    it(`${shell}: what is no certificate, and what is not there`, async () => {
+    it(`${shell}: handles invalid certificates and missing files`, async () => {
       rmSync(host.at("etc"), { recursive: true });
       host.file("etc/peer.crt", "-----BEGIN CERTIFICATE-----\nnonsense\n-----END CERTIFICATE-----\n");
       host.file("etc/ca.crt", "");
@@ -46,14 +46,14 @@ describe("asked on a host", () => {
         { path: "/etc/etcd/ca.crt", ends: undefined },
       ]);
     });
-    it(`${shell}: without openssl there too`, async () => {
+    it(`${shell}: works without openssl`, async () => {
       bare.file("etc/peer.crt", long);
       assert.deepEqual(await asked(shell, bare), [{ path: "/etc/etcd/peer.crt", ends: late }]);
     });
   }
 });
 
-it("the API's own one tells for which names it is valid, whatever lies behind it in the file", () => {
+it("reads the names of the API's certificate, and ignores later certificates in the file", () => {
   const [name, args] = [
     host.at("named"),
     ["-addext", "subjectAltName=DNS:lb-0.example.com,IP:192.168.55.5,IP:fd00::5"],
@@ -67,7 +67,7 @@ it("the API's own one tells for which names it is valid, whatever lies behind it
   assert.equal(etcd?.names, undefined);
 });
 
-it("other paths and lines are left out", () =>
+it("ignores other paths and lines", () =>
   assert.deepEqual(
     certificateFacts(
       `sh: 1: Syntax error\n/etc/shadow\n${long}/etc/etcd/peer.crt${long}\n/etc/etcd/server.crt\n\x1b[2J\n/etc/etcd/ca.crt\n${short}`,

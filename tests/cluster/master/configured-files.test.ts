@@ -1,4 +1,4 @@
-/** Which files a master-config.yaml refers to. */
+/** Tests finding the files that master-config.yaml refers to. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { allConfiguredFiles, findConfiguredFiles } from "../../../providers/cluster/master/configured-files.ts";

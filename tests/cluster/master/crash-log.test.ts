@@ -1,4 +1,4 @@
-/** What is shown of the log of an API that does not come back. */
+/** Tests which log lines are shown for an API that does not start. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isNews, lastWordsIn } from "../../../providers/cluster/master/crash-log.ts";
@@ -12,7 +12,7 @@ const invalid = `Invalid MasterConfig /etc/origin/master/master-config.yaml
   etcdClientInfo.urls: Required value
 `;
 
-describe("what an API said last", () => {
+describe("the last error in the API's log", () => {
   const cases: [what: string, log: string, words: string][] = [
     ["what ended it, whatever came after", `${info}\n${end}\n${info}\n`, end],
     ["that before a complaint", `${end}\n${complaint}\n`, end],
@@ -24,15 +24,14 @@ describe("what an API said last", () => {
     ["no password", "error: bindPassword: hunter2", "error: bindPassword: [masked]"],
   ];
   for (const [what, log, words] of cases) it(what, () => assert.equal(lastWordsIn(log), words));
-  it("a line of a screen or two, however long it was", () =>
-    assert.ok(lastWordsIn(`error: ${"no ".repeat(5000)}`).length < 500));
+  it("is truncated if it is very long", () => assert.ok(lastWordsIn(`error: ${"no ".repeat(5000)}`).length < 500));
 });
 
-describe("it is told", () => {
-  it("at first whatever it is, then what has changed besides the time", () => {
+describe("a log message", () => {
+  it("is reported if it is the first, or if more than its timestamp has changed", () => {
     assert.ok(isNews(info, ""));
     assert.ok(isNews(end, info));
     assert.ok(!isNews(end.replace("00:13:15.000000      21", "00:13:55.700000      77"), end));
   });
-  it("not each line of an API that is merely slow", () => assert.ok(!isNews("I1224 serving", info)));
+  it("is not reported if the API is only slow", () => assert.ok(!isNews("I1224 serving", info)));
 });

@@ -39,7 +39,7 @@ import {
 
 const fixture = (name: string): string => readFileSync(new URL(`../../fixtures/${name}`, import.meta.url), "utf8");
 const sha256 = (bytes: string | Buffer): string => createHash("sha256").update(bytes).digest("hex");
-/** A healthy master-1 of four, with some parts otherwise; `undefined` takes the part out. */
+/** Returns the facts of a healthy master in a cluster of four, with some parts overridden. `undefined` removes a part. */
 const seen = (parts: Record<string, Given | undefined> = {}, n = 1) =>
   masterFacts(probed(withoutParts(masterParts(n, 4), parts)));
 const balancerFrom = (parts: Record<string, Given | undefined> = {}) =>
@@ -52,18 +52,18 @@ function withoutParts(parts: Record<string, Given>, changed: Record<string, Give
   );
 }
 
-/** The state of a checked part that ends like this. */
+/** Returns the state of a `checked` part that is truncated after this text. */
 function cut(text: string): unknown {
   const whole = printedProbe(probed({ a: [text, 0] }));
   const without = whole.replace(/::0\n(?=\n\S+ end$)/, "");
   assert.notEqual(without, whole);
   return parseFramedOutput(Buffer.from(without).toString("base64")).get("a")?.state;
 }
-/** The first line of an answer. */
+/** Returns the random marker, which is the first line of the output. */
 const markOf = (stdout: string): string => printedProbe(stdout).slice(0, 36);
 
-describe("partsOf: a mark in front of each part", () => {
-  it("exit codes of checked parts stand behind the last `::`", () => {
+describe("framed output", () => {
+  it("reads the exit code of a checked part after the last `::`", () => {
     const parts = parseFramedOutput(probed({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
     const decoded = [...parts].map(([name, { state, bytes }]) => [name, state, Buffer.from(bytes).toString()]);
     assert.deepEqual(decoded, [
@@ -73,7 +73,7 @@ describe("partsOf: a mark in front of each part", () => {
     ]);
   });
 
-  it("why there is no file", () => {
+  it("reports why a file could not be read", () => {
     const parts = parseFramedOutput(
       probed({
         a: { state: "absent" },
@@ -95,7 +95,7 @@ describe("partsOf: a mark in front of each part", () => {
     );
   });
 
-  it("garbage before and behind it is no part of anything", () => {
+  it("ignores unrelated text before and after the output", () => {
     const encoded = Buffer.from("x".repeat(200)).toString("base64");
     const noise = `\nLast login: today\n\x1b[31mmotd\x1b[0m\n===\n0\n${encoded}\nno newline`;
     assert.deepEqual(masterFacts(noise + probed(masterParts(1, 4)) + noise), seen());
@@ -103,7 +103,7 @@ describe("partsOf: a mark in front of each part", () => {
   });
 
   for (const shell of ["dash", "bash"])
-    it(`by ${shell}: bytes come as they are, exit codes are told, and what one part does to its shell is gone in the next`, async () => {
+    it(`${shell}: preserves bytes and exit codes, and isolates each part in a subshell`, async () => {
       const folder = await mkdtemp(join(tmpdir(), "parts-"));
       try {
         const bytes = Buffer.from([0, 10, 255, 254, 10, 0]);
@@ -159,16 +159,16 @@ value twice b`);
       }
     });
 
-  it("a checked part that was cut off has failed", () => {
+  it("treats a truncated checked part as failed", () => {
     assert.equal(cut("some output"), 255);
     assert.notEqual(cut("some output::x"), 0);
     assert.equal(cut("some output::1"), 1);
   });
-  it("a checked part that was cut off before its code has failed", () => {
+  it("treats a checked part as failed if it is truncated just before its exit code", () => {
     for (const end of ["::", "::\n"]) assert.equal(cut(`x${end}`), 255);
   });
 
-  it("an answer that was cut off anywhere is none", () => {
+  it("discards output that is truncated at any position", () => {
     const whole = probed({ a: "first", b: ["second", 0], c: { state: "absent" } }).trim();
     const bytes = Buffer.from(whole, "base64");
     assert.equal(parseFramesInOrder(whole).length, 3);
@@ -177,7 +177,7 @@ value twice b`);
     for (let at = 0; at < whole.length - 4; at += 1) assert.deepEqual(parseFramesInOrder(whole.slice(0, at)), []);
   });
 
-  it("what a host prints can neither end a part nor begin another", () =>
+  it("does not let a command's output end a part or start another", () =>
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.integer({ min: 0, max: 255 }), (output, exit) => {
         const parts = parseFramedOutput(probed({ first: [output, exit], second: output }));
@@ -189,7 +189,7 @@ value twice b`);
 });
 
 describe("masterFacts", () => {
-  it("a healthy master, whole", () => {
+  it("parses all facts of a healthy master", () => {
     const facts = seen();
     assert.deepEqual(facts.identity, {
       hostname: "master-1.example.com",
@@ -247,7 +247,7 @@ describe("masterFacts", () => {
     });
   });
 
-  it("no output at all: nothing is known, nothing is thrown", () => {
+  it("returns empty facts for empty output", () => {
     const facts = masterFacts("");
     assert.deepEqual(facts.files, {});
     assert.equal(facts.etcd, undefined);
@@ -259,11 +259,11 @@ describe("masterFacts", () => {
     assert.deepEqual(facts.identity, { hostname: "", machineId: "", time: 0 });
   });
 
-  it("any one part missing throws nothing", () => {
+  it("does not throw if any single part is missing", () => {
     for (const name of Object.keys(masterParts(1, 4))) assert.doesNotThrow(() => seen({ [name]: undefined }), name);
   });
 
-  it("whatever a host prints throws nothing", () => {
+  it("does not throw for arbitrary output", () => {
     const names = Object.keys(masterParts(1, 4));
     const given = fc.oneof(fc.string({ unit: "binary" }), fc.tuple(fc.string({ unit: "binary" }), fc.nat(255)));
     fc.assert(fc.property(fc.constantFrom(...names), given, (name, output) => void seen({ [name]: output })));
@@ -271,23 +271,23 @@ describe("masterFacts", () => {
   });
 
   describe("files", () => {
-    it("the hash is of the bytes, and text that is not UTF-8 loses nothing", () => {
+    it("hashes the original bytes, and preserves text that is not UTF-8", () => {
       const bytes = Buffer.from([0x41, 0xe9, 0x0a, 0xff]);
       const file = seen({ "etcd.conf": bytes }).files.etcdConf;
       assert.equal(file?.sha256, sha256(bytes));
       assert.deepEqual(Buffer.from(file.text, "latin1"), bytes);
     });
-    it("UTF-8 stays UTF-8, with its byte order mark", () => {
+    it("preserves UTF-8, including a byte order mark", () => {
       const text = "\ufeffname: müller\r\n";
       assert.equal(seen({ "master.env": text }).files.masterEnv?.text, text);
     });
-    it("an empty file is a file, an absent one is none", () => {
+    it("distinguishes an empty file from a missing file", () => {
       assert.equal(seen({ "master.env": "" }).files.masterEnv?.text, "");
       const gone = seen({ "master.env": { state: "absent" } });
       assert.equal("masterEnv" in gone.files, false);
       assert.deepEqual(gone.unreadable, []);
     });
-    it("what cannot be edited says why", () => {
+    it("reports why a file cannot be edited", () => {
       const facts = seen({ "master-config": { state: "large" }, flanneld: { state: "unreadable" } });
       assert.deepEqual(facts.unreadable, ["master-config is larger than 4 MiB", "flanneld is no readable file"]);
       assert.equal(facts.files.masterConfig, undefined);
@@ -307,13 +307,13 @@ describe("masterFacts", () => {
       it(text.replaceAll("\n", " "), () =>
         assert.deepEqual(service(text), { unit: "flanneld", active, enabled, stale: false }),
       );
-    it("a unit that is not there, or systemctl's error, is no service", () => {
+    it("reports no service for a missing unit or a systemctl error", () => {
       assert.equal(service("LoadState=not-found\nActiveState=inactive\nUnitFileState=\n"), undefined);
       assert.equal(service("sh: systemctl: not found\n"), undefined);
     });
-    it("flanneld that is older than its file is stale", () =>
+    it("reports flanneld as stale if it started before its file was written", () =>
       assert.equal(seen({ "stale:flanneld": "stale\n" }).flanneld?.stale, true));
-    it("the node service of Enterprise", () => {
+    it("finds the node service of OpenShift Enterprise", () => {
       const loaded = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n";
       const none = "LoadState=not-found\nActiveState=inactive\nUnitFileState=\n";
       const facts = seen({ "service:origin-node": none, "service:atomic-openshift-node": loaded });
@@ -348,32 +348,34 @@ describe("masterFacts", () => {
       assert.equal(facts, undefined);
       assert.match(etcdSeen, why);
     };
-    it("etcd that was not asked: nothing listens", () =>
+    it("reports that nothing listens if etcd was not queried", () =>
       refused({ members: undefined, status: undefined, health: undefined }, /^nothing listens on port 2379$/));
-    it("neither way to ask", () => refused({ via: "none\n" }, /neither etcdctl nor master-exec/));
-    it("master-exec without its pod: exit 0, and no list", () =>
+    it("reports that there is no way to run etcdctl", () =>
+      refused({ via: "none\n" }, /neither etcdctl nor master-exec/));
+    it("detects a missing pod although master-exec exits with 0", () =>
       refused(
         { via: "master-exec\n", members: ["Component etcd is stopped or not running\n", 0] },
         /^Component etcd is stopped or not running$/,
       ));
-    it("an empty list is no list", () => refused({ members: ["", 0] }, /^no answer$/));
-    it("a failed command is no list, whatever it prints", () =>
+    it("rejects an empty member list", () => refused({ members: ["", 0] }, /^no answer$/));
+    it("rejects the member list of a failed command, whatever it prints", () =>
       refused({ members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\n`, 1] }, /started/));
-    it("a list with a line that is not understood is no list", () =>
+    it("rejects a member list with a malformed line", () =>
       refused(
         { members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\nrm, -rf\n`, 0] },
         /cannot make out "rm, -rf"/,
       ));
-    it("control characters of a host are shown as such", () =>
+    it("escapes control characters in the error", () =>
       refused({ members: ["\x1b]0;owned\x07\n\x1b[2Jgone\n", 1] }, /^\\x1b\]0;owned\\x07 \/ \\x1b\[2Jgone$/));
-    it("status that is no JSON leaves etcd unanswered", () =>
+    it("has no etcd facts if the status is not JSON", () =>
       refused({ status: ["[oops\n", 0] }, /endpoint status: cannot make out/));
-    it("a failed status leaves it unknown", () => assert.equal(etcd({ status: ["[]", 1] }).etcd?.status, undefined));
-    it("a warning before the JSON is passed over", () => {
+    it("leaves the status unknown if its command failed", () =>
+      assert.equal(etcd({ status: ["[]", 1] }).etcd?.status, undefined));
+    it("skips a warning before the JSON", () => {
       const [json, exit] = masterParts(1, 4)["status"] as [string, number];
       assert.equal(etcd({ status: [`WARN: x\n${json}`, exit] }).etcd?.status?.memberId, memberIdOf(1));
     });
-    it("health is what the member's own line says", () => {
+    it("reads the health from the member's own line", () => {
       const health = (text: string, exit = 0) => etcd({ health: [text, exit] }).etcd?.healthy;
       assert.equal(health("https://a:2379 is healthy: took = 1ms\n"), true);
       assert.equal(health("https://a:2379 is unhealthy: refused\n", 1), false);
@@ -382,30 +384,30 @@ describe("masterFacts", () => {
       assert.equal(health(""), false);
       assert.equal(health(fixture("etcdctl/v3.2-endpoint-health.txt")), false);
     });
-    it("no health at all is not healthy", () => {
+    it("treats missing health output as unhealthy", () => {
       const { etcd: facts } = etcd({ health: undefined });
       assert.deepEqual([facts?.healthy, facts?.detail], [false, "no answer"]);
     });
-    it("alarms, with their member's id in hex", () =>
+    it("parses alarms, with hexadecimal member ids", () =>
       assert.deepEqual(etcd({ alarms: [fixture("etcdctl/v3-alarm-list.txt"), 0] }).etcd?.alarms, [
         { memberId: "91bc3c398fb3c146", alarm: "NOSPACE" },
         { memberId: "5ee0b4528001", alarm: "CORRUPT" },
       ]));
-    it("the v2 store has keys only when `ls` lists some", () => {
+    it("reports keys in the v2 store only if `ls` lists some", () => {
       const v2 = (text: string, exit: number) => etcd({ v2: [text, exit] }).etcd?.v2;
       assert.equal(v2("/openshift.com\n", 0), true);
       assert.equal(v2("", 0), false);
       assert.equal(v2("/openshift.com\n", 1), false);
       assert.equal(v2("Error:  client: etcd cluster is unavailable\n", 0), false);
     });
-    it("members of a fixture: an unstarted one, ids as they are", () => {
+    it("parses a recorded member list with an unstarted member, and preserves the ids", () => {
       const members = etcd({ members: [fixture("etcdctl/v3.2-member-list.txt"), 0] }).etcd?.members;
       assert.deepEqual(
         members?.map(({ id, started }) => `${id} ${started}`),
         ["2a529ba1840722c0 true", "5ee217d19001 true", "8372784203e11288 false", "ed4f0efd277d7599 true"],
       );
     });
-    it("alarms that could not be asked are not none", () => {
+    it("treats the member as unhealthy if its alarms cannot be listed", () => {
       for (const [alarms, detail] of [
         [["Error: context deadline exceeded\n", 1], "Error: context deadline exceeded"],
         [{ state: "absent" }, "no answer"],
@@ -416,7 +418,7 @@ describe("masterFacts", () => {
     });
   });
 
-  it("room for the backups: none is 0, and what `df` did not tell is unknown", () => {
+  it("distinguishes a full backup disk from unknown free space", () => {
     const free = (df: string) => seen({ free: `${df}\n900\t/etc/origin\n` }).freeForBackup;
     assert.equal(free("/dev/vda1 41152736 41152736 0 100% /backup"), 0);
     assert.equal(free("overlay 41152736 9000000 512 24% /"), 512 * 1024);
@@ -426,13 +428,13 @@ describe("masterFacts", () => {
     assert.equal(seen({ free: { state: "absent" } }).freeForBackup, undefined);
   });
 
-  it("a process whose start is unknown has since 0", () =>
+  it("uses 0 for an unknown process start time", () =>
     assert.deepEqual(seen({ started: "8443 0 0\n8444 12 \n" }).listeners, [
       { port: 8443, since: 0 },
       { port: 8444, since: 0 },
     ]));
 
-  it("the certificate authorities of a first master", () => {
+  it("parses the CAs of the first master", () => {
     const { authority, trust, openssl } = seen({}, 0);
     assert.deepEqual(authority, [
       authorityFactsAt("/etc/origin/master/ca.serial.txt", "1F"),
@@ -440,7 +442,7 @@ describe("masterFacts", () => {
     ]);
     assert.deepEqual([trust, openssl], [{ openshift: [ca.openshift], etcd: [ca.etcd] }, true]);
   });
-  it("a hostile serial escaped, what is no hash left out, what is missing not there", () => {
+  it("escapes a malformed serial, drops invalid hashes, and leaves missing values empty", () => {
     const lines = [
       "/etc/etcd/ca/serial \x1b[1m",
       `/etc/origin/master/etc/etcd/ca/serial - - ${ca.etcd} - -`,
@@ -456,7 +458,7 @@ describe("masterFacts", () => {
       { path: "/etc/a/ca/serial", serial: "1", certificate: [ca.etcd, ca.openshift], key: true, digest: "links" },
     ]);
   });
-  it("a bundle of what is trusted, each certificate once", () => {
+  it("lists each certificate of a trusted bundle once", () => {
     const lines = ["a", "b", "a", "not a hash"].map(
       (text) => `/etc/etcd/ca.crt ${text.length > 1 ? text : sha256OfText(text)}\n`,
     );
@@ -466,13 +468,13 @@ describe("masterFacts", () => {
     });
     assert.equal(seen({ openssl: "" }).openssl, false);
   });
-  it("etcd's data is there, or not", () =>
+  it("detects whether etcd's data exists", () =>
     assert.deepEqual(
       [{}, { "etcd-data": "" }].map((parts) => seen(parts).etcdData),
       [true, false],
     ));
 
-  it("an empty folder of manifests, and one that is not there", () => {
+  it("handles an empty and a missing manifest folder", () => {
     assert.deepEqual(seen({ pods: "" }).pods, []);
     const names = seen({ pods: "ls: cannot access '/etc/origin/node/pods': No such file or directory\n" }).pods;
     assert.equal(
@@ -483,7 +485,7 @@ describe("masterFacts", () => {
 });
 
 describe("balancerFacts", () => {
-  it("a healthy haproxy", () => {
+  it("parses a healthy haproxy", () => {
     const facts = balancerFrom();
     assert.deepEqual(
       facts.config.files.map(({ path }) => path),
@@ -499,7 +501,7 @@ describe("balancerFacts", () => {
     );
     assert.deepEqual(facts.through, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });
   });
-  it("no output at all", () => {
+  it("handles empty output", () => {
     const facts = balancerFacts("", "/c");
     assert.deepEqual(
       [facts.config.files, facts.filesSeen, facts.valid, facts.active, facts.stats, facts.version],
@@ -507,29 +509,29 @@ describe("balancerFacts", () => {
     );
   });
   for (const state of ["absent", "large", "unreadable"])
-    it(`a configuration that is ${state}`, () => {
+    it(`reports a configuration that is ${state}`, () => {
       const facts = balancerFrom({ "config:1": { state } });
       assert.deepEqual([facts.config.files, facts.filesSeen], [[], `/etc/haproxy/haproxy.cfg: ${state}`]);
     });
-  it("what `haproxy -c` says, escaped, its last four lines", () => {
+  it("keeps the last four lines of `haproxy -c`, escaped", () => {
     const facts = balancerFrom({ valid: ["1\n2\n[ALERT] \x1b[31mparsing\n4\n5\n", 1] });
     assert.deepEqual([facts.valid, facts.validSeen], [false, "2 / [ALERT] \\x1b[31mparsing / 4 / 5"]);
   });
-  it("statistics that no socket gives are unknown, not empty", () => {
+  it("leaves the statistics undefined if no socket provides them", () => {
     assert.equal(balancerFrom({ stats: undefined }).stats, undefined);
     assert.equal(balancerFrom({ stats: ["neither socat nor python is on this host\n", 1] }).stats, undefined);
     assert.equal(balancerFrom({ stats: ["Permission denied\n", 0] }).stats, undefined);
   });
-  it("statistics of 1.5 and 2.6", () => {
+  it("parses the statistics of haproxy 1.5 and 2.6", () => {
     for (const version of ["1.5", "2.6"])
       assert.ok(
         (balancerFrom({ stats: [fixture(`haproxy/show-stat-${version}.csv`), 0] }).stats?.length ?? 0) > 0,
         version,
       );
   });
-  it("statistics that are cut off do not bring the look down", () =>
+  it("does not throw for truncated statistics", () =>
     assert.equal(balancerFrom({ stats: ["# pxname,svname,scur,status,type,\napi,m0,", 0] }).stats, undefined));
-  it("whatever a host prints, the look does not throw", () => {
+  it("does not throw for arbitrary output", () => {
     const names = Object.keys(balancerParts("lb-0.example.com", 4));
     fc.assert(
       fc.property(
@@ -539,7 +541,7 @@ describe("balancerFacts", () => {
       ),
     );
   });
-  it("a unit that reloads is active, one that fails is not; some cannot reload", () => {
+  it("treats a reloading unit as active and a failed one as inactive, and reads CanReload", () => {
     assert.equal(balancerFrom({ service: "ActiveState=reloading\nCanReload=yes\n" }).active, true);
     const failed = balancerFrom({ service: "ActiveState=failed\nCanReload=no\n" });
     assert.deepEqual([failed.active, failed.canReload], [false, false]);
@@ -547,19 +549,19 @@ describe("balancerFacts", () => {
 });
 
 describe("nodeFacts", () => {
-  it("a node", () => {
+  it("parses a node with flannel", () => {
     const facts = nodeFacts(probed(nodeParts("node-0.example.com", 2)));
     assert.match(facts.flanneldFile?.text ?? "", /^FLANNEL_ETCD_ENDPOINTS=https:\/\/master-0/m);
     assert.deepEqual(facts.flanneld, { unit: "flanneld", active: true, enabled: true, stale: false });
   });
-  it("a node without flannel", () => {
+  it("parses a node without flannel", () => {
     const facts = nodeFacts(probed({ hostname: "n\n", flanneld: { state: "absent" } }));
     assert.deepEqual([facts.flanneldFile, facts.flanneld], [undefined, undefined]);
   });
 });
 
 describe("clusterFacts", () => {
-  it("a healthy cluster, with the pods of a host that leaves", () => {
+  it("parses a healthy cluster, with the pods of a retiring host", () => {
     const facts = cluster({}, [master(3)]);
     assert.deepEqual(facts.unknown, []);
     const known = { address: "192.168.55.8", master: true, created: 1_698_832_800 };
@@ -583,7 +585,7 @@ describe("clusterFacts", () => {
     });
     assert.equal(facts.pods[master(3)]?.length, 4);
   });
-  it("a cordoned node, one that is not ready, a pod with local data", () => {
+  it("parses a cordoned node, a node that is not ready, and a pod with local data", () => {
     const facts = cluster({
       nodes: ["a|true|True\nb||Unknown\n", 0],
       "pods:a": ["ns|p|||map[]|Pending|4be1|\n", 0],
@@ -605,7 +607,7 @@ describe("clusterFacts", () => {
       },
     ]);
   });
-  it("who is a master, by the labels as 3.11 prints them and as later ones do", () => {
+  it("recognizes masters by their labels, in the formats of 3.11 and of later versions", () => {
     const labels: [string, boolean][] = [
       ["map[beta.kubernetes.io/os:linux node-role.kubernetes.io/master:true]", true],
       ["map[node-role.kubernetes.io/master:]", true],
@@ -621,14 +623,14 @@ describe("clusterFacts", () => {
     const [node] = cluster({ nodes: ["a||True|10.0.0.1 10.9.0.1|soon|map[]\n", 0] }).nodes;
     assert.deepEqual([node?.address, node?.created], ["10.0.0.1", 0]);
   });
-  it("who leads the controllers, as long as all of it could be asked", () => {
+  it("reports the controller leaders only if all leader queries succeeded", () => {
     const lease = "kube-controller-manager|m2_5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0|2026-01-01T00:00:00.000000Z\n";
     const [of, at] = ["kube-controller-manager", "openshift-master-controllers"];
     assert.deepEqual(cluster({ leases: [lease, 0] }).controllers, { [at]: "master-0.example.com", [of]: "m2" });
     assert.deepEqual(cluster({ leaders: ["", 0], leases: [lease, 0] }).controllers, { [of]: "m2" });
     assert.deepEqual(cluster({ leaders: ["Unable to connect\n", 1], leases: [lease, 0] }).controllers, {});
   });
-  it("what could not be asked is named, and a lease that is of another kind is not", () => {
+  it("reports failed queries, except for a lease of an unsupported kind", () => {
     const facts = cluster(
       { nodes: ["The connection to the server was \x1b[1mrefused\n", 1], leases: ["no matches for kind\n", 1] },
       [],
@@ -636,29 +638,30 @@ describe("clusterFacts", () => {
     assert.deepEqual(facts.unknown, ["nodes: The connection to the server was \\x1b[1mrefused"]);
     assert.deepEqual(facts.nodes, []);
   });
-  it("no endpoints object at all", () => assert.deepEqual(cluster({ endpoints: ["", 0] }).endpoints.addresses, []));
-  it("an error is not a list of addresses", () =>
+  it("handles a missing Endpoints object", () =>
+    assert.deepEqual(cluster({ endpoints: ["", 0] }).endpoints.addresses, []));
+  it("does not mistake an error for a list of addresses", () =>
     assert.deepEqual(cluster({ endpoints: ["error: You must be logged in\n", 1] }).endpoints.addresses, []));
-  it("addresses of every subset", () =>
+  it("collects the addresses of every subset", () =>
     assert.deepEqual(
       cluster({ endpoints: ["10.0.0.1 |https=8443 \n10.0.0.2 |https=8443 \n", 0] }).endpoints.addresses,
       ["10.0.0.1", "10.0.0.2"],
     ));
-  it("a probe that answers nothing is not a cluster without nodes", () => {
+  it("does not mistake empty output for a cluster without nodes", () => {
     assert.deepEqual(clusterFacts("").unknown, ["nodes: no answer", "endpoints: no answer"]);
     assert.deepEqual(cluster({ endpoints: ["Unable to connect\n", 1] }).unknown, ["endpoints: Unable to connect"]);
   });
-  it("names like those of Object's own are names", () =>
+  it("accepts a node name such as __proto__", () =>
     assert.equal(clusterFacts(probed({ "pods:__proto__": ["a|b||||Running\n", 0] })).pods["__proto__"]?.length, 1));
 });
 
-it("isReachable", () => {
+it("isReachable is true only for collected facts", () => {
   assert.equal(isReachable(undefined), false);
   assert.equal(isReachable({ unreachable: "x" }), false);
   assert.equal(isReachable(seen()), true);
 });
 
-it("reads the finished operations, also after an editor has saved the file with other line ends", () => {
+it("reads the finished operations, even after an editor has changed the line endings", () => {
   for (const finished of ["a\nb+follow-up\n", "a\r\nb+follow-up\r\n", "a \n \nb+follow-up"])
     assert.deepEqual(masterFacts(probed({ ...masterParts(0, 4), finished })).finished, ["a", "b+follow-up"]);
 });

@@ -5,8 +5,8 @@ import { pathsBeyond, mountsOf } from "../../../providers/cluster/master/pod-mou
 const pod = (...paths: readonly unknown[]): string =>
   `apiVersion: v1\nkind: Pod\nspec:\n  volumes:\n${paths.map((path) => `  - name: v\n    hostPath:\n      path: ${String(path)}\n`).join("")}`;
 
-describe("what static pods mount", () => {
-  it("is saved where it is configuration, and named with its reason where it is not", () => {
+describe("the mounts of static pods", () => {
+  it("are saved if they are configuration, and otherwise listed with a reason", () => {
     const { saved, leftOut } = mountsOf([
       pod("/etc/origin/master/", "/etc/origin/cloudprovider", "/etc/pki"),
       pod("/etc/etcd/", "/var/lib/etcd/", "/usr/libexec/kubernetes/kubelet-plugins", "/etc/pki"),
@@ -29,7 +29,7 @@ describe("what static pods mount", () => {
     ]);
   });
 
-  it("takes no word of a host for a path that could mean something else", () => {
+  it("are not saved if the path is relative or has unsafe characters", () => {
     const hostile = [
       '"/etc/../root"',
       '"etc/relative"',
@@ -47,7 +47,7 @@ describe("what static pods mount", () => {
     assert.ok(leftOut.every((line) => !line.includes("\n")));
   });
 
-  it("finds nothing in what is no manifest", () => {
+  it("are empty for a text that is not a manifest", () => {
     const bomb = `a: &a [x, x]\n${"bcdefgh"
       .split("")
       .map((c, n) => `${c}: &${c} [*${"abcdefg"[n] ?? "a"}, *${"abcdefg"[n] ?? "a"}]\n`)
@@ -56,7 +56,7 @@ describe("what static pods mount", () => {
       assert.deepEqual(mountsOf([text]), { saved: [], leftOut: [] });
   });
 
-  it("is not saved twice where the vendor's list has it", () => {
+  it("are not saved twice if the standard backup paths already cover them", () => {
     const list = ["/etc/origin", "/etc/dnsmasq.d"];
     assert.deepEqual(pathsBeyond(list, ["/etc/origin/master", "/etc/origin", "/etc/originals", "/etc/hosts"]), [
       "/etc/originals",

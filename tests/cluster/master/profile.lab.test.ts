@@ -1,4 +1,4 @@
-/** The profile's probe in a real shell, and the same files read from an archive. */
+/** Runs the profile probe in a real shell, and reads the same files from an archive. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -38,7 +38,7 @@ async function profileOf(query: Partial<ProfileQuery>, shell?: string): Promise<
 
 for (const shell of shells)
   describe(shell, () => {
-    it("gives one hash for a file however an editor saved it, and another for another secret", async () => {
+    it("gives the same hash however an editor saved the file, and a different hash for a different secret", async () => {
       const clean = "secrets:\n- authentication: abc\n";
       const texts = [
         clean,
@@ -74,7 +74,7 @@ for (const shell of shells)
     });
   });
 
-it("the hash of any bytes is the same on a host and here", async () => {
+it("computes the same hash on a host and locally, for any bytes", async () => {
   const piece = fc.oneof(
     fc.constantFrom("#", "\n", "\r", " ", "\t", "\v", "\0", "\xEF\xBB\xBF", "\xA0", "\x85"),
     fc.string(),
@@ -98,7 +98,7 @@ it("reads image ids from docker and from CRI-O, and the node package from rpm", 
   assert.deepEqual((await profileOf({ images })).images, { "r/cp:v3.11": "b".repeat(64) });
 });
 
-it("an answer that breaks off is not quoted", async () => {
+it("does not quote truncated output in the error", async () => {
   const failure = { host: "m", what: "hashing", outcome: "unknown", seen: "no answer", output: "f00dcafe" } as const;
   const host = { ask: () => Promise.reject(new RemoteError(failure)) } as unknown as RemoteHost;
   const facts = JSON.stringify(await probeProfile(context, host, nothing));
@@ -106,7 +106,7 @@ it("an answer that breaks off is not quoted", async () => {
   assert.doesNotMatch(facts, /f00dcafe/);
 });
 
-it("files that are going to be restored are read from the archive, through its links; the others from the host", async () => {
+it("reads files that will be restored from the archive, following its links, and other files from the host", async () => {
   const [inArchive, onHost] = ["/etc/origin/master", played.file("own.key", "the host's")];
   played.file("tree/etc/origin/real/dated.pem", first.key + first.certificate);
   played.file("tree/etc/origin/master/a.key", "archived\r\n");

@@ -1,4 +1,4 @@
-/** Real certificates, made by openssl. */
+/** Creates real self-signed certificates with openssl. */
 import { execFileSync } from "node:child_process";
 
 export function selfSignedPem(name: string, days: number): { key: string; certificate: string } {

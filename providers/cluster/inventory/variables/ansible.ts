@@ -1,4 +1,4 @@
-/** Asks `ansible-inventory` for the hosts' variables: it also has the vault's password and `ansible.cfg`. */
+/** Reads host variables through `ansible-inventory`, which has access to the vault password and `ansible.cfg`. */
 import { z } from "zod";
 import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
 import { sealedValue, usedVariables } from "../../../formats/inventory/variables.ts";
@@ -8,8 +8,8 @@ import { parseFramedOutput, partUtf8, withFramedOutput } from "../../host/framed
 import { ansibleTimeout } from "../ansible-check.ts";
 
 /**
- * No script of the inventory is run, and no password is asked for. Ansible's log is off: it would get the answer, with
- * the vault's secrets. Its input is `environmentAsInput`.
+ * Runs no inventory scripts, and never prompts for a password. Ansible's log is disabled, because it would record the
+ * vault's secrets. The script expects the result of `environmentAsInput` on stdin.
  */
 export const ansibleVariablesScript = (path: string, folder: string): string =>
   withFramedOutput(`eval "$(cat)" 2>/dev/null
@@ -21,7 +21,7 @@ export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true
 list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
 
-/** A script that prints the vault's password may need any variable; as input, none is in the list of processes. */
+/** A vault password script may need any environment variable. Passing them on stdin hides them from `ps`. */
 export const environmentAsInput = (environment: Readonly<Record<string, string | undefined>>): string =>
   Object.entries(environment)
     .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name))
@@ -32,7 +32,7 @@ const listSchema = z.object({
   _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }),
 });
 
-/** Host → its variables; empty where Ansible is not installed or gave no answer. */
+/** Returns the variables of each host. The result is empty if Ansible is not installed or failed. */
 export function readAnsibleVariables(stdout: string): Map<string, Variables> {
   const part = parseFramedOutput(stdout).get("list");
   return new Map(
@@ -52,7 +52,7 @@ function listedHostVars(text: string): Record<string, Record<string, unknown>> {
   }
 }
 
-/** A single encrypted value stays encrypted in the answer, and `!unsafe` text is wrapped. */
+/** In Ansible's output, an individually encrypted value stays encrypted, and `!unsafe` text is wrapped in an object. */
 function listedValue(value: unknown): VariableValue {
   if (typeof value !== "object" || value === null) return { form: "yaml", text: JSON.stringify(value) };
   return "__ansible_unsafe" in value ? listedValue(Object.values(value)[0]) : sealedValue;

@@ -1,4 +1,4 @@
-/** Finds and reads the files in `host_vars` and `group_vars` beside an inventory, by Ansible's rules. */
+/** Finds and reads the files in `host_vars` and `group_vars` next to an inventory, following Ansible's rules. */
 import { groupBy } from "../../../formats/collections.ts";
 import { type Inventories, byAnsibleOrder } from "../../../formats/inventory/files.ts";
 import {
@@ -14,10 +14,10 @@ import { Refusal } from "../../../formats/text/refusal.ts";
 import { sha256Hex } from "../../../formats/text/sha256.ts";
 import { type OutputPart, maxFileBytes, partUtf8 } from "../../host/framed-output.ts";
 
-/** Files and folders that are read; all together may be as large as one file of the inventory. */
+/** The maximum number of files and folders to read. Their total size is limited to `maxFileBytes`. */
 const mostEntries = 5000;
 
-/** A piece of `inventoryProbe`, for the folder `$beside`. It passes over what Ansible does within a folder. */
+/** The part of `inventoryProbe` that reads the variable files in `$beside`. It skips the files that Ansible skips. */
 export const variableFilesProbe = `
 value beside "$beside"
 ( cd -- "$beside" 2>/dev/null || exit 0
@@ -35,16 +35,15 @@ bytes=0 entries=0
 done )`;
 
 interface VariableEntry {
-  /** From `host_vars` or `group_vars` on. */
+  /** A relative path that starts with `host_vars` or `group_vars`. */
   readonly path: string;
   /** Undefined for a folder. */
   readonly part: OutputPart | undefined;
 }
 
 /**
- * What the probe found.
- * @param hashes of the inventory's own files
- * @param like that of an earlier look; it is returned, with Ansible's answer, if no file has changed
+ * @param hashes the hashes of the inventory's own files
+ * @param previous the result of an earlier probe; it is returned, including Ansible's output, if no file has changed
  */
 export function variablesBeside(
   parts: readonly (readonly [string, OutputPart])[],
@@ -89,12 +88,12 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     if (error.code === "inventory-encrypted") return { flaw: "encrypted by ansible-vault" };
-    // the parser's own words may quote a secret
+    // The parser's error message is not shown, because it may quote a secret.
     return { flaw: `line ${error instanceof LineRefusal ? error.line : 1} is not \`name: value\` in YAML` };
   }
 }
 
-/** Of `name`, `name.yml`, `name.yaml` and `name.json` only the first that exists counts; in a folder the last file. */
+/** Only the first of `name`, `name.yml`, `name.yaml` and `name.json` is used. Within a folder, the last file wins. */
 function variablesByOwner(files: readonly (VariableEntry & EntryVariables)[], folder: string): Map<string, Variables> {
   const within = files.filter(({ path }) => path.startsWith(`${folder}/`));
   const byName = groupBy(within, ({ path }) => path.split("/")[1] ?? "");
@@ -115,7 +114,6 @@ export const repeatedVariableNotes = ({ files, beside }: Inventories): string[] 
         `${path} sets a variable a second time in line ${truncatedList(lines.map(String), 10)}: the last value counts, as for Ansible`,
     );
 
-/** One note, or none. */
 export const unreadVariableNotes = ({ unread }: VarsFiles): string[] =>
   unread.length === 0
     ? []

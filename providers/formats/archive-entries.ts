@@ -1,19 +1,18 @@
-/** What an archive holds, as its manifest lists it. */
+/** The contents of a backup archive, as listed in its manifest. */
 
-/** One entry of an archive. */
 export interface ArchiveEntry {
-  /** As in the archive, relative to `/`: `etc/origin/master/ca.crt`; a name that is no UTF-8 has U+FFFD in it. */
+  /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
   readonly path: string;
   readonly type: "file" | "folder" | "symlink" | "link" | "other";
   /** Four octal digits. */
   readonly mode: string;
   readonly uid: number;
   readonly gid: number;
-  /** Bytes of a file, holes included. */
+  /** The file's size in bytes, including the holes of a sparse file. */
   readonly size: number;
-  /** A file's hash, hexadecimal; missing for sparse files of more than 64 GiB. */
+  /** The file's hash in hex. It is missing for sparse files larger than 64 GiB. */
   readonly sha256?: string;
-  /** What a link points to. */
+  /** The path that a link points to. */
   readonly target?: string;
 }
 
@@ -29,7 +28,7 @@ export function withoutSelfLinks<
   });
 }
 
-/** Serial files of the certificate authorities. They are not secret, and show which backup has the newest state. */
+/** The serial number files of the CAs. They are not secret, and show which backup has the newest CA state. */
 export const serialFiles: readonly string[] = [
   "etc/origin/master/ca.serial.txt",
   "etc/etcd/ca/serial",

@@ -1,36 +1,36 @@
-/** The names of a run's backups. No part of them comes from the host. */
+/** Builds the file names of backups. No part of a name is taken from a host's output. */
 import { Refusal } from "./text/refusal.ts";
 
-/** What names a set: one run on one day. */
+/** Identifies a backup set, which is the backups taken by one run. */
 export interface BackupRun {
-  /** Absolute folder on the host, `/backup`; as the vendor has it, backups go into `<directory>/<host name>`. */
+  /** An absolute path on the host, e.g. `/backup`. As in Red Hat's guide, backups go into `<directory>/<host name>`. */
   readonly directory: string;
-  /** Run id, `[a-z0-9-]+`: two runs on a day never mix. */
+  /** The run id (`[a-z0-9-]+`), which keeps two runs on the same day apart. */
   readonly run: string;
-  /** YYYYMMDD. */
+  /** The date as YYYYMMDD. */
   readonly date: string;
 }
 
 export type BackupKind = "master" | "etcd-config" | "etcd-snapshot" | "etcd-v2";
 export type BackupEnding = "tar.gz" | "tar" | "db";
 
-/** On the host: the folder, made 0700 (a /backup that others share may be wider), and the file in it. */
+/** The paths of one backup on the host. `folder` has mode 0700, but a shared /backup above it may allow more. */
 export interface BackupPlace {
   readonly folder: string;
   readonly file: string;
   readonly path: string;
-  /** The file's path until it is complete and verified. */
+  /** The temporary path that the file has until it is complete and verified. */
   readonly part: string;
-  /** Folder of this run's scratch files, removed at its end. */
+  /** The folder for temporary files. It is removed when the run finishes. */
   readonly work: string;
-  /** `<date>-<run>`, which all files of this run have in their names. */
+  /** `<date>-<run>`, which is part of every file name of this run. */
   readonly stamp: string;
 }
 
-/** The vendor's name for a master's archive has no prefix. */
+/** A master's archive has no prefix, to match the file name in Red Hat's guide. */
 const prefixOf = (kind: BackupKind): string => (kind === "master" ? "" : `${kind}-`);
 
-/** @throws Refusal when a part could leave the folder or mean something to a shell or a terminal */
+/** @throws Refusal if a part of the path could escape the folder, or is special to a shell or a terminal */
 export function backupPlace(kind: BackupKind, hostName: string, run: BackupRun, ending = endingOf(kind)): BackupPlace {
   mustMatch("host name", hostName, /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/);
   mustMatch("run id", run.run, /^[a-z0-9][a-z0-9-]{0,99}$/);
@@ -53,8 +53,8 @@ export function backupPlace(kind: BackupKind, hostName: string, run: BackupRun, 
 const endingOf = (kind: BackupKind): BackupEnding => (kind === "etcd-snapshot" ? "db" : "tar.gz");
 
 /**
- * A regular expression for the names of finished backups of a kind and host, as this program makes them. A file with
- * another name is somebody else's, and is never counted or removed.
+ * Returns a regular expression for the names of this program's finished backups of one kind and host. Files with other
+ * names were not written by this program, and are never counted or removed.
  */
 export function namePattern(kind: BackupKind, hostName: string): string {
   const ending = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";
@@ -69,5 +69,5 @@ function mustMatch(what: string, value: string, pattern: RegExp): void {
     );
 }
 
-/** Of a backup's file: `20261124-213301-a1b2c3`, when and by which run; empty for any other name. */
+/** Extracts the date and run id (`20261124-213301-a1b2c3`) from a backup's file name. Other names give "". */
 export const backupRunIn = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";

@@ -1,8 +1,8 @@
-/** Operations on maps keyed by name, and on lists, that JavaScript lacks. All keep the order. */
+/** Helpers for records and arrays that JavaScript lacks. All of them preserve the order. */
 
 type ByName<T> = Readonly<Record<string, T>>;
 
-/** The same keys with other values; a key whose new value is undefined is left out. */
+/** Transforms each value. A key whose new value is undefined is left out. */
 export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) => U | undefined): Record<string, U> {
   const result: Record<string, U> = {};
   for (const key of Object.keys(map)) {
@@ -12,7 +12,7 @@ export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) 
   return result;
 }
 
-/** The value of an own property: a host may be called `constructor`. */
+/** Looks up a key but ignores inherited properties, because a host may be called `constructor`. */
 export const ownValue = <T>(map: ByName<T>, key: string): T | undefined =>
   Object.hasOwn(map, key) ? map[key] : undefined;
 
@@ -23,7 +23,7 @@ function setKey<T>(map: Record<string, T>, key: string, value: T): void {
   else map[key] = value;
 }
 
-/** The same keys with other values, which are all awaited at the same time. */
+/** Transforms each value with an async function. All calls run concurrently. */
 export async function awaitValues<T, U>(
   map: ByName<T>,
   change: (value: T, key: string) => Promise<U>,
@@ -41,7 +41,7 @@ export function filterKeys<T>(map: ByName<T>, keeps: (key: string, value: T) => 
 export const sumOf = <T>(items: readonly T[], amount: (item: T) => number): number =>
   items.reduce((sum, item) => sum + amount(item), 0);
 
-/** `Map.groupBy`, which Node 20 lacks. */
+/** A replacement for `Map.groupBy`, which Node 20 lacks. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
   const groups = new Map<K, [T, ...T[]]>();
   for (const item of items) {
@@ -53,7 +53,7 @@ export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K,
   return groups;
 }
 
-/** JSON with sorted keys: maps are equal whatever their order. */
+/** Serializes to JSON with sorted keys, so that objects can be compared regardless of key order. */
 export const sortedKeysJson = (value: unknown): string =>
   JSON.stringify(value ?? null, (_key, inner: unknown) =>
     typeof inner === "object" && inner !== null && !Array.isArray(inner)
@@ -61,11 +61,11 @@ export const sortedKeysJson = (value: unknown): string =>
       : inner,
   );
 
-/** Of an even number of values, the greater of the two in the middle. */
+/** For an even number of values, returns the greater of the two middle values. */
 export const median = (values: readonly number[]): number | undefined =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 
-/** The same function, which computes nothing anew for one of the last so many texts that it got. */
+/** Caches the results of `compute` for the `maxEntries` most recently used texts. */
 export function memoizeRecent<T extends object>(most: number, compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>();
   return (text) => {

@@ -1,39 +1,38 @@
-/** The basic forms of facts: a file as it was read, and a host or a query that gave no answer. */
+/** Basic types for facts: a file read from a host, an unreachable host, and a failed query. */
 import { sha256Hex } from "./text/sha256.ts";
 
-/** Could not be asked, and why. */
+/** The result of a failed query. `unknown` holds the reason. */
 export interface Unknown {
   readonly unknown: string;
 }
 
-/** Name → address. */
+/** Maps host names to addresses. */
 export type HostAddresses = Readonly<Record<string, string>>;
 
-/** A file as it was read: text loses nothing (UTF-8 when it is that, else latin1). */
+/** A file read from a host. `text` is decoded without loss: as UTF-8 if that is valid, and otherwise as latin1. */
 export interface FileFacts {
   readonly path: string;
   readonly text: string;
-  /** Hexadecimal, of the bytes. */
+  /** The hash of the file's bytes, in hex. */
   readonly sha256: string;
 }
 
-/** A host that could not be asked. */
+/** A host that could not be queried. `unreachable` holds the reason. */
 export interface Unreachable {
   readonly unreachable: string;
 }
 
-/** A file to be replaced as a whole; the text is secret until it is masked. */
+/** New content for a whole file. The text may contain secrets, so it must be masked before it is shown. */
 export interface FileReplacement {
   readonly before: FileFacts;
   readonly after: string;
-  /** The file keeps its time, by which later runs tell whether its service has to be restarted. */
+  /** Preserves the modification time, which later runs use to decide whether the file's service needs a restart. */
   readonly keepsTime?: true;
 }
 
 export const isReachable = <T extends object>(facts: T | Unreachable | undefined): facts is T =>
   facts !== undefined && !("unreachable" in facts);
 
-/** The facts, or undefined where they could not be read. */
 export const ifReachable = <T extends object>(facts: T | Unreachable | undefined): T | undefined =>
   isReachable(facts) ? facts : undefined;
 
@@ -46,14 +45,13 @@ export const decode = (bytes: Uint8Array): string => {
   return buffer.equals(Buffer.from(utf8, "utf8")) ? utf8 : buffer.toString("latin1");
 };
 
-/** A file from its bytes, wherever they were read. */
 export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   path,
   text: decode(bytes),
   sha256: sha256Hex(bytes),
 });
 
-/** A file as it will be read once it has this text, in the encoding that it has. */
+/** Returns the facts that the file will have once this text is written in the file's current encoding. */
 export function fileWithText(file: FileFacts, text: string): FileFacts {
   if (text === file.text) return file;
   const isUtf8 = sha256Hex(Buffer.from(file.text)) === file.sha256;

@@ -1,7 +1,6 @@
 /**
- * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD, or puts it
- * in. The file is on every host of the cluster where flannel runs; openshift-ansible writes the first key, older
- * releases read the second.
+ * Adds or removes a host's etcd endpoint in `/etc/sysconfig/flanneld`, which exists on every host that runs flannel.
+ * openshift-ansible writes FLANNEL_ETCD_ENDPOINTS and older releases read FLANNEL_ETCD, so both keys are edited.
  */
 import { type HostIdentity, isAddressOf } from "./addresses.ts";
 import { hostAndPort } from "./etcd/conf.ts";
@@ -10,15 +9,15 @@ import { Refusal } from "./text/refusal.ts";
 
 const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
 
-/** An etcd client URL and the key that names it. */
+/** An etcd client URL and the key in which it is listed. */
 export interface FlannelEndpoint {
   readonly key: string;
   readonly url: string;
 }
 
 /**
- * Takes the URLs whose host is exactly the host's name or one of its addresses out of both keys.
- * @throws Refusal when a key would be left empty, or when its line cannot be edited safely.
+ * Removes the host's URLs from both keys. A URL must match the host's name or one of its addresses exactly.
+ * @throws Refusal if a key would be left empty, or its line cannot be edited safely
  */
 export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
   return KEYS.reduce<{ text: string; dropped: FlannelEndpoint[] }>(
@@ -30,7 +29,7 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
   );
 }
 
-/** Adds to each key the URL that `urlBeside` gives for those it has. @throws Refusal as `dropEndpoint` does */
+/** Appends to each key the URL that `urlToAdd` returns for its current URLs. @throws Refusal as `dropEndpoint` does */
 export const addEndpoint = (conf: string, urlBeside: (urls: readonly string[]) => string | undefined): string =>
   KEYS.reduce((text, key) => {
     const assignment = effectiveAssignment(text, key);
@@ -38,7 +37,7 @@ export const addEndpoint = (conf: string, urlBeside: (urls: readonly string[]) =
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
   }, conf);
 
-/** The URLs of both keys. @throws Refusal as `dropEndpoint` does */
+/** Returns the URLs of both keys. @throws Refusal as `dropEndpoint` does */
 export const endpointsIn = (conf: string): string[] => [
   ...new Set(KEYS.flatMap((key) => itemsOf(effectiveAssignment(conf, key)?.value ?? ""))),
 ];

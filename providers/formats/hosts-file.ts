@@ -6,14 +6,13 @@ import { mapLines } from "./text/lines.ts";
 export const hostsFilePath = "/etc/hosts";
 
 export interface HostsEntry {
-  /** From 1. */
+  /** The 1-based line number. */
   readonly line: number;
   readonly address: string;
-  /** At least one, as they are written. */
+  /** The names as written in the file. There is at least one. */
   readonly names: readonly string[];
 }
 
-/** The lines with their line ends. */
 const wholeLines = (text: string): string[] => mapLines(text, (body, eol) => body + eol);
 const withoutNewline = (line: string): string => (line.endsWith("\n") ? line.slice(0, -1) : line);
 
@@ -21,7 +20,7 @@ const withoutNewline = (line: string): string => (line.endsWith("\n") ? line.sli
 export function parseHostsEntries(text: string): HostsEntry[] {
   return wholeLines(text).flatMap((whole, at): HostsEntry[] => {
     const line = withoutNewline(whole);
-    // an editor may show the text behind a lone carriage return as another line
+    // An editor may show the text after a lone carriage return as a separate line.
     if (/\r[^\r]/.test(line)) return [];
     const [address = "", ...names] = line.split("#", 1)[0]?.match(/[^ \t\r]+/g) ?? [];
     return isIpLiteral(address) && names.length > 0 ? [{ line: at + 1, address, names }] : [];
@@ -37,10 +36,7 @@ export function withoutEntries(text: string, entries: readonly HostsEntry[]): st
 
 const entryKey = ({ address, names }: HostsEntry): string => [address, ...names].map(canonicalAddress).join(" ");
 
-/**
- * Puts a host's entries back from the copies that were kept when they were deleted.
- * @param copies the newest first
- */
+/** Restores a host's entries from `copies`, the backups of the file from before they were deleted, newest first. */
 export function withRestoredEntries(
   text: string,
   copies: readonly string[],
@@ -51,11 +47,11 @@ export function withRestoredEntries(
     const missing = findDeletedEntries(current, parseHostsEntries(copy), isOwn);
     return missing.length === 0 ? [] : [{ copy, result: insertLines(text, copy, missing) }];
   });
-  // after several retirements, only an older copy has the original order of the lines
+  // After several retirements, only an older copy has the original order of the lines.
   return (restored.find(({ copy, result }) => copy === result) ?? restored[0])?.result ?? text;
 }
 
-/** None if somebody has added a new entry for one of the names since the copy was made. */
+/** Finds the host's entries that were deleted. Returns none if one of their names has been given a new entry. */
 function findDeletedEntries(
   current: readonly HostsEntry[],
   earlier: readonly HostsEntry[],
@@ -70,7 +66,7 @@ function findDeletedEntries(
   return isReplaced ? [] : missing;
 }
 
-/** Inserts each entry behind the last line that precedes it in the copy and is still in the text. */
+/** Inserts each entry after the last line that precedes it in the copy and is still in the text. */
 function insertLines(text: string, copy: string, entries: readonly HostsEntry[]): string {
   const lines = wholeLines(text);
   const places = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));

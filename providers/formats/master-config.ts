@@ -1,8 +1,7 @@
 /**
- * `/etc/origin/master/master-config.yaml` of a surviving master: takes the leaving host out of `etcdClientInfo.urls`
- * or puts a joining one in, and sets `kubernetesMasterConfig.masterCount`. The `yaml` package says where things stand;
- * the text itself is spliced, so that comments, quoting and line ends elsewhere stay byte for byte. NO_PROXY of
- * master.env is here as well.
+ * Edits `etcdClientInfo.urls` and `kubernetesMasterConfig.masterCount` in `/etc/origin/master/master-config.yaml`, and
+ * NO_PROXY in master.env. The `yaml` package is only used to find positions. The text is edited in place, so that all
+ * other comments, quotes and line endings are preserved.
  */
 import {
   type CST,
@@ -28,13 +27,12 @@ const URLS = "etcdClientInfo.urls";
 const COUNT = "kubernetesMasterConfig.masterCount";
 const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
 
-/** What was taken out or replaced: `value` is what stood there. */
+/** A setting that was removed or replaced. `value` is its old value. */
 export interface DroppedSetting {
   readonly path: string;
   readonly value: string;
 }
 
-/** It stood among etcd's URLs, and so named a host. */
 export const isEtcdUrl = ({ path }: DroppedSetting): boolean => path === URLS;
 
 interface Edited<Dropped> {
@@ -42,7 +40,7 @@ interface Edited<Dropped> {
   readonly dropped: Dropped[];
 }
 
-/** A node with its place in the text: `[start, end of the value, end with its comment]`. */
+/** A YAML node with its offsets in the text: `[start, end of the value, end including its comment]`. */
 type Placed = Node & { range: [number, number, number] };
 
 interface ClientUrl {
@@ -51,11 +49,10 @@ interface ClientUrl {
 }
 
 /**
- * Takes every URL whose host is exactly the host's name or one of its addresses out of `etcdClientInfo.urls`, and sets
- * `masterCount` where the key exists and differs.
- * @param others names of the other hosts: a short name that one of them has too is nobody's
- * @throws Refusal naming the line: not one YAML mapping, syntax errors, one of these keys twice, aliases and merge keys
- *   on the way, an anchored URL, no URL left, a layout that cannot be cut safely.
+ * Removes the host's URLs from `etcdClientInfo.urls`, and updates `masterCount` if that key exists.
+ * @param others the names of the other hosts; a short name that one of them shares does not match the host
+ * @throws Refusal with the line number for invalid YAML, anything but a single mapping, a duplicate of an edited key,
+ * an alias or merge key in its path, an anchored URL, removal of the last URL, or a layout that is unsafe to edit
  */
 export function dropMaster(
   yaml: string,
@@ -71,7 +68,7 @@ export function dropMaster(
   return { text, dropped: [...urls.dropped, ...count] };
 }
 
-/** Sets `masterCount` where the key exists and differs. @throws Refusal as `dropMaster` does */
+/** Updates `masterCount` if that key exists. @throws Refusal as `dropMaster` does */
 export function withMasterCount(yaml: string, masterCount: number): string {
   const count = countNode(yaml);
   if (count === undefined || count.value === masterCount) return yaml;
@@ -80,7 +77,7 @@ export function withMasterCount(yaml: string, masterCount: number): string {
   return `${yaml.slice(0, start)}${quote}${masterCount}${quote}${yaml.slice(end)}`;
 }
 
-/** Adds a URL behind the last of `etcdClientInfo.urls`, written like that one. @throws Refusal as `dropMaster` does */
+/** Appends a URL to `etcdClientInfo.urls`, in the style of the last item. @throws Refusal as `dropMaster` does */
 export function addClientUrl(yaml: string, url: string): string {
   const sequence = urlSequence(yaml);
   const last = urlsOf(yaml, sequence).at(-1);
@@ -96,19 +93,19 @@ export function addClientUrl(yaml: string, url: string): string {
   return `${yaml.slice(0, lineEnd)}${yaml.includes("\r\n") ? "\r\n" : "\n"}${indent}- ${item}${yaml.slice(lineEnd)}`;
 }
 
-/** The URLs of `etcdClientInfo.urls`, none when the key is absent. @throws Refusal as `dropMaster` does. */
+/** Returns `etcdClientInfo.urls`, or an empty list if the key is absent. @throws Refusal as `dropMaster` does */
 export function clientUrls(yaml: string): string[] {
   return urlsOf(yaml, urlSequence(yaml)).map(({ url }) => url);
 }
 
-/** `kubernetesMasterConfig.masterCount`, undefined when the key is absent. @throws Refusal as `dropMaster` does. */
+/** Returns `masterCount`, or undefined if the key is absent. @throws Refusal as `dropMaster` does */
 export function masterCountOf(yaml: string): number | undefined {
   return countNode(yaml)?.value;
 }
 
 /**
- * Takes the items that are exactly the host's name or one of its addresses out of NO_PROXY and no_proxy of a file that
- * a shell sources (master.env). The value may become empty. @throws Refusal when a line cannot be edited safely.
+ * Removes exact matches of the host's name and addresses from NO_PROXY and no_proxy in a shell file (master.env). The
+ * value may become empty. @throws Refusal if a line cannot be edited safely
  */
 export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: string; value: string }> {
   let text = env;
@@ -123,7 +120,7 @@ export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: stri
   return { text, dropped };
 }
 
-/** Adds to NO_PROXY and no_proxy what `lacking` gives for the items they have. @throws Refusal as `dropNoProxy` does */
+/** Appends the items that `findMissing` returns to NO_PROXY and no_proxy. @throws Refusal as `dropNoProxy` does */
 export const addNoProxy = (
   env: string,
   lacking: (items: readonly string[], key: string) => readonly string[],
@@ -135,8 +132,8 @@ export const addNoProxy = (
   }, env);
 
 /**
- * The items of NO_PROXY or no_proxy; those of the other spelling if the key is not set or refers to it.
- * @throws Refusal as `dropNoProxy` does
+ * Returns the items of `key` (NO_PROXY or no_proxy). If `key` is unset or refers to the other variable, returns the
+ * items of that variable. @throws Refusal as `dropNoProxy` does
  */
 export function noProxyList(env: string, key: string): string[] {
   for (const each of new Set([key, ...NO_PROXY_KEYS])) {
@@ -146,14 +143,14 @@ export function noProxyList(env: string, key: string): string[] {
   return [];
 }
 
-/** `no_proxy=$NO_PROXY`, or the other way round. */
+/** Checks for `no_proxy=$NO_PROXY` or `NO_PROXY=$no_proxy`. */
 function followsTheOther(env: string, key: string): boolean {
   const last = env.split(/\r?\n/).findLast((line) => new RegExp(`^\\s*(?:export\\s+)?${key}=`).test(line)) ?? "";
   const other = key === "NO_PROXY" ? "no_proxy" : "NO_PROXY";
   return new RegExp(`=(["]?)\\$(?:${other}|\\{${other}\\})\\1\\s*(?:#.*)?$`).test(last);
 }
 
-/** One URL at a time, each place found anew in the text that the cut before it left. */
+/** Removes one URL at a time and parses the text again, because each removal shifts the offsets. */
 function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): Edited<DroppedSetting> {
   const sequence = urlSequence(yaml);
   const urls = urlsOf(yaml, sequence);
@@ -175,7 +172,7 @@ function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): 
   return { text: rest.text, dropped: [{ path: URLS, value: url }, ...rest.dropped] };
 }
 
-/** By its name or an address; by its short name where no other host and no other URL's host begins alike. */
+/** Matches the host's name or address. Its short name also matches, unless another host or URL shares it. */
 function urlNamesHost(
   host: HostIdentity,
   named: string,
@@ -190,7 +187,7 @@ function urlNamesHost(
 
 const shortOf = (name: string): string => name.toLowerCase().split(".")[0] ?? "";
 
-/** The lines of a `- url` item, with the comment behind it; comments on lines of their own stay. */
+/** Returns the range of a `- url` item's lines, with its trailing comment. Comments on separate lines are kept. */
 function blockCut(yaml: string, sequence: YAMLSeq, index: number, { range }: Placed): [number, number] {
   const { items } = sequence.srcToken as CST.BlockSequence;
   const dashes = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
@@ -204,7 +201,7 @@ function blockCut(yaml: string, sequence: YAMLSeq, index: number, { range }: Pla
   throw refusalAt(yaml, dash, "urls-beside-others", text);
 }
 
-/** An item of `[a, b]` with one comma; the whole line when nothing else stands on it. */
+/** Returns the range of an item of `[a, b]` with one comma, or its whole line if the item is alone on the line. */
 function flowCut(yaml: string, urls: readonly ClientUrl[], index: number): [number, number] {
   const [start, end] = urls[index]?.node.range ?? [0, 0];
   const behind = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
@@ -242,13 +239,13 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
 function countNode(yaml: string): { value: number; node: Placed } | undefined {
   const node = nodeAt(yaml, ["kubernetesMasterConfig", "masterCount"]);
   if (node === undefined) return undefined;
-  // 3.11 does not read it any more, so one in quotes works as well
+  // OpenShift 3.11 no longer reads this key, so a quoted number is accepted too.
   const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
   if (value !== undefined) return { value, node };
   throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT} is not a whole number`);
 }
 
-/** The node below two keys, undefined when one of them is absent or null. */
+/** Returns the node at a path of two keys, or undefined if a key is absent or the parent is null. */
 function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefined {
   const parent = child(yaml, knownMappingOf(yaml), path[0]);
   if (parent === undefined || (isScalar(parent) && parent.value === null)) return undefined;
@@ -256,7 +253,7 @@ function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefin
   throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
 }
 
-/** Refuses merge keys and aliases: OpenShift follows them, and a cut at their source would change other settings. */
+/** Refuses merge keys and aliases. OpenShift follows them, so editing their source would change other settings. */
 function child(yaml: string, map: YAMLMap, key: string): Placed | undefined {
   const same = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
   if (same.length > 1) {
@@ -277,11 +274,11 @@ function hasMergeKey(map: YAMLMap): boolean {
   return map.items.some(({ key }) => isScalar(key) && key.source === "<<");
 }
 
-/** Every plan and check reads the same few files, before and after their edits; nobody changes what was parsed. */
+/** Cached, because every plan and check parses the same few files. Callers must not modify the result. */
 const knownMappingOf = memoizeRecent(32, mappingOf);
 
 function mappingOf(yaml: string): YAMLMap {
-  // 3.11 takes the last of two equal keys: those that are not edited here are none of our business
+  // OpenShift 3.11 uses the last of two duplicate keys, so duplicates only matter for the keys that are edited here.
   const documents = [...parseAllDocuments(yaml, { keepSourceTokens: true, prettyErrors: false, uniqueKeys: false })];
   const error = documents.flatMap((document) => document.errors)[0];
   if (error !== undefined) throw refusalAt(yaml, error.pos[0], "yaml-invalid", `not valid YAML: ${error.message}`);
@@ -304,10 +301,10 @@ interface ConfigOfHost {
   readonly host: HostIdentity;
 }
 
-/** The members of etcd, and patterns of the host's own names. */
+/** These keys differ between masters by design: they list the etcd members and patterns of the host's own names. */
 const ownKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 
-/** Top-level keys, but for the hosts' own names and the lists of masters; none if a file is not understood. */
+/** Lists the top-level keys that differ, ignoring host names and lists of masters. Empty if a file is invalid. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
   const matchers = [first, second].map(({ host }) => addressMatcher(host));
   const [ours, theirs] = [first, second].map(({ text }) => parseMasterSettings(text));
@@ -321,14 +318,14 @@ export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): st
   );
 }
 
-/** Undefined if the text is not a YAML mapping. */
+/** Returns undefined if the text is not a YAML mapping. */
 export function parseMasterSettings(text: string): Record<string, unknown> | undefined {
   try {
     const document = parseDocument(text, { uniqueKeys: false, logLevel: "silent" });
     const settings: unknown = document.errors.length > 0 ? null : document.toJS();
     return typeof settings === "object" && settings !== null ? { ...settings } : undefined;
   } catch {
-    // too many aliases
+    // The yaml package throws if a document has too many aliases.
     return undefined;
   }
 }

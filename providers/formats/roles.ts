@@ -1,4 +1,3 @@
-/** The roles of a cluster's hosts. */
 import { mapValues } from "./collections.ts";
 import type { HostAddresses } from "./facts.ts";
 
@@ -9,17 +8,16 @@ export interface ClusterHost {
   readonly roles: readonly Role[];
 }
 
-/** By their declared names. */
+/** Hosts keyed by their declared names. */
 export type ClusterHosts = Readonly<Record<string, ClusterHost>>;
 
-/** A master is a node too, and a host of etcd until it is seen that it has none. */
+/** A master is also a node, and is assumed to run etcd until the facts show otherwise. */
 const allRoles: readonly Role[] = ["master", "etcd", "node"];
 
-/** Masters by their addresses. */
 export const asMasters = (hosts: HostAddresses): ClusterHosts =>
   Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address, roles: allRoles }]));
 
-/** Hosts of which only the member of etcd leaves. */
+/** Gives the hosts only the role `etcd`. This is used when a host leaves etcd but keeps its other roles. */
 export const asMembers = (hosts: HostAddresses): ClusterHosts =>
   mapValues(hosts, (address): ClusterHost => ({ address, roles: ["etcd"] }));
 
@@ -34,20 +32,19 @@ export const withoutEtcdRole = (hosts: ClusterHosts, names: readonly string[]): 
 export const hasAnyRole = ({ roles }: ClusterHost, wanted: readonly Role[]): boolean =>
   wanted.some((role) => roles.includes(role));
 
-/** The host of that name is among them, and has one of the roles. */
+/** Checks whether `hosts` contains the named host with at least one of the roles. */
 export function hasRole(hosts: ClusterHosts, name: string, ...wanted: readonly Role[]): boolean {
   const host = Object.hasOwn(hosts, name) ? hosts[name] : undefined;
   return host !== undefined && hasAnyRole(host, wanted);
 }
 
-/** Name → address of those that have one of the roles, in their order. */
+/** Returns the names and addresses of the hosts that have at least one of the roles, in their original order. */
 export const withRole = (hosts: ClusterHosts, ...wanted: readonly Role[]): HostAddresses =>
   mapValues(hosts, (host) => (hasAnyRole(host, wanted) ? host.address : undefined));
 
-/** Some masters have no member of etcd, or other hosts have one. */
+/** Checks whether some master has no etcd member, or some etcd member runs on a host that is not a master. */
 export const isEtcdApart = (hosts: ClusterHosts): boolean =>
   Object.values(hosts).some(({ roles }) => roles.includes("etcd") !== roles.includes("master"));
 
-/** Name → address. */
 export const addressesOf = (hosts: Readonly<Record<string, { readonly address: string }>>): Record<string, string> =>
   Object.fromEntries(Object.entries(hosts).map(([name, { address }]) => [name, address]));

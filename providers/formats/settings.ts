@@ -1,4 +1,4 @@
-/** The stack's configuration and its checks. The keys' names never change: they are the administrator's interface. */
+/** The stack's configuration and its validation. The key names are a public interface and must never change. */
 import { z } from "zod";
 import { canonicalAddress } from "./addresses.ts";
 import { filterKeys, mapValues, ownValue } from "./collections.ts";
@@ -9,17 +9,17 @@ import { Refusal } from "./text/refusal.ts";
 
 const label = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
 
-/** A host name as of RFC 1123, in lower case. */
+/** Checks for a lower-case RFC 1123 host name. */
 export const isHostName = (text: string): boolean =>
   text.length <= 253 && text.split(".").every((part) => label.test(part));
 
 const ipv4 = /^((25[0-5]|2[0-4]\d|1?\d?\d)(\.(?!$)|$)){4}$/;
 
-/** An IP address or a host name. */
+/** Checks for an IP address or a host name. */
 export const isAddress = (text: string): boolean =>
   ipv4.test(text) || z.ipv6().safeParse(text).success || (isHostName(text) && !/^[\d.]+$/.test(text));
 
-/** `192.168.55.5:8443`, `[fd00::5]:8443`, `api.example.com:443`. */
+/** Accepts `192.168.55.5:8443`, `[fd00::5]:8443` and `api.example.com:443`. */
 const isEndpoint = (text: string): boolean => {
   const [, bracketed, plain, port = ""] = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(text) ?? [];
   const inRange = Number(port) > 0 && Number(port) < 65536;
@@ -30,7 +30,7 @@ const hostName = z.string().refine(isHostName, { error: "expected a host name as
 
 const address = z.string().refine(isAddress, { error: "expected an IP address or a host name" });
 
-/** An alias of ssh's configuration may have capitals and underscores. */
+/** A host alias from the SSH configuration may contain capitals and underscores. */
 const addressOrAlias = z.string().refine((text) => isAddress(text) || /^[A-Za-z_][\w.-]*$/.test(text), {
   error: "expected an IP address or a host name",
 });
@@ -51,9 +51,9 @@ const bastion = z.strictObject({
   privateKeyPath: oneLine.optional(),
 });
 
-/** SSH settings by which one host overrides the common `ssh`. */
+/** The SSH settings that a host can set to override the shared `ssh` section. */
 export const logInFields = {
-  // where SSH reaches it, if the cluster knows it by another address
+  // The address for SSH, if it differs from the address that the cluster uses.
   sshAddress: addressOrAlias.optional(),
   user: oneLine.optional(),
   port: port.optional(),
@@ -66,7 +66,7 @@ export type LogInSettings = z.infer<z.ZodObject<typeof logInFields>>;
 const host = z.strictObject({ address, ...logInFields });
 
 const masterLine = host.extend({
-  // false: its member leaves etcd, and it stays a master; without the key again, that member is joined anew
+  // If false, the host leaves etcd but remains a master. Removing the key makes it rejoin etcd as a new member.
   etcd: z.boolean().optional(),
 });
 
@@ -80,10 +80,10 @@ const haproxy = z.strictObject({
       error: "expected a systemd unit's name, without .service",
     })
     .default("haproxy"),
-  // seconds to wait for the sessions of a server that goes out; by default 60, or less once no session ends
+  // Seconds to wait for a server's sessions to close. The default is up to 60, or less if sessions stop closing.
   drain: z.int().min(0).max(3600).optional(),
   restart: z.boolean().default(false),
-  // where the API answers through it; without one its own address, port 8443
+  // The API endpoint on this load balancer. The default is the load balancer's address with port 8443.
   api: z.string().refine(isEndpoint, { error: "expected <address>:<port>" }).optional(),
 });
 
@@ -95,14 +95,14 @@ const byCommand = z.strictObject({
   kind: z.literal("command"),
   set: oneLine,
   verify: oneLine,
-  // the port of the masters' APIs in the pool that its commands are given
+  // The masters' API port, as used in the pool that is passed to the commands.
   apiPort: port.default(8443),
   environment: z
     .record(variable, z.string().regex(/^[^\0]*$/, { error: "expected text (in YAML, in quotes), without NUL" }))
     .default({}),
 });
 
-/** Another host on which a snapshot's restore is rehearsed. Anything but an object gets the list of all forms. */
+/** Another host on which to test the restore of a snapshot. For a non-object, the error lists all valid forms. */
 const rehearsalHost = z.strictObject(
   { host: hostName, address },
   {
@@ -111,12 +111,11 @@ const rehearsalHost = z.strictObject(
   },
 );
 
-/** Every key below `openshift-masters:`, with its default. */
+/** All keys under `openshift-masters:`, with their defaults. */
 export const settingsSchema = z.strictObject({
-  /** How to log in to the hosts. */
   ssh: z.strictObject({
     config: z.union([z.boolean(), oneLine]).optional(),
-    // user, port and knownHosts get their defaults in remote/ssh/route.ts, after ssh's configuration was asked
+    // user, port and knownHosts get their defaults in remote/ssh/route.ts, after the SSH configuration is read.
     user: oneLine.optional(),
     become: z.boolean().default(false),
     privateKeyPath: oneLine.optional(),
@@ -126,28 +125,27 @@ export const settingsSchema = z.strictObject({
     port: port.optional(),
     bastion: bastion.optional(),
   }),
-  /** Name → address. Deleting an entry retires that master. */
+  /** The masters, keyed by name. Deleting an entry retires that master. */
   masters: z
     .record(hostName, masterLine)
     .refine((masters) => Object.keys(masters).length > 0, { error: "expected at least one master" }),
-  /** Name → a haproxy that is edited over SSH, or, with `kind: "command"`, your own commands. */
+  /** Each entry is a haproxy that is edited over SSH or, with `kind: "command"`, the user's own commands. */
   loadBalancers: z.record(hostName, z.union([byCommand, haproxy])).default({}),
-  /** Name → address of the other nodes. */
+  /** The nodes that are not masters, keyed by name. */
   nodes: z.record(hostName, host).default({}),
-  /** True: deleting an entry of `nodes` retires that node. Otherwise the node is only forgotten. */
+  /** If true, deleting an entry of `nodes` retires that node. Otherwise the stack just stops tracking the node. */
   retireNodes: z.boolean().default(false),
-  /** Ansible's inventory. */
   inventory: z.strictObject({
-    // a file, or a folder of files; without it the one that Ansible takes on this machine
+    // An inventory file or folder. The default is the inventory that Ansible uses on this machine.
     path: oneLine.optional(),
     host: hostName.optional(),
     address: address.optional(),
-    // moves the host_vars of a retired host to the folder retired-<run>; otherwise a note names them
+    // If true, a retired host's host_vars are moved to the folder retired-<run>. Otherwise a note lists them.
     moveHostVars: z.boolean().default(false),
-    // in a git work tree of this machine: the edit is committed, and nothing else
+    // If true and the inventory is in a local git work tree, the edit is committed, without any other change.
     commit: z.boolean().default(false),
   }),
-  /** Where backups and snapshots go, how many are kept, and to whom they are encrypted. */
+  /** Where backups and snapshots are stored, how many are kept, and for which recipients they are encrypted. */
   backup: z.strictObject({
     directory: absolute.default("/backup"),
     archive: oneLine.default("./backups"),
@@ -156,46 +154,43 @@ export const settingsSchema = z.strictObject({
     encrypt: oneLine.optional(),
     identity: oneLine.optional(),
     rehearsal: z.union([z.boolean(), rehearsalHost]).default(true),
-    // true: every set that is taken is booted on this machine, and a run goes on only if it does
+    // If true, each new backup set is booted on this machine, and the run continues only if it boots.
     drill: z.boolean().default(false),
-    // a folder with openshift, oc, etcd and etcdctl for a drill; without it they are copied from the hosts
+    // A folder with openshift, oc, etcd and etcdctl for a drill. By default they are copied from the hosts.
     programs: oneLine.optional(),
   }),
-  /** How long a drain waits for pods. */
   drain: z
     .strictObject({
-      // seconds that the drain of one host may take
+      // The time limit for draining one host, in seconds.
       timeout: z.int().min(10).max(86_400).default(300),
-      // nodes that are drained at the same time, if they share no budget and no application
+      // How many nodes may be drained at once, provided that they share no PDB and no application.
       atOnce: z.int().min(1).max(20).default(1),
-      // what becomes of the load balancers and the Node when it is blocked
+      // Whether the load balancers and the Node are left as they are, or restored, when a drain is blocked.
       blocked: z.enum(["leave", "put-back"]).default("leave"),
     })
     .prefault({}),
-  /** Hosts of etcd that are not masters, and what becomes of a removed member's data. */
   etcd: z
     .strictObject({
-      // hosts with a member of etcd that are no masters, which may be without one then; one line fewer retires one
+      // etcd hosts that are not masters. With these, masters need not run etcd. Deleting an entry retires that host.
       hosts: z.record(hostName, host).default({}),
-      // true: the run that removes a member renames its data to /var/lib/etcd/member.removed-<run>, so that no etcd
-      // starts on it again. Nothing is ever deleted
+      // If true, a removed member's data is renamed to /var/lib/etcd/member.removed-<run>, so that etcd cannot start
+      // from it again. The data is never deleted.
       purge: z.boolean().default(false),
     })
     .prefault({}),
-  /** How many nodes are updated at the same time. */
   flannel: z
     .strictObject({
-      // nodes that are done at the same time; masters go before them, one by one
+      // How many nodes are updated at once. Masters are updated first, one at a time.
       atOnce: z.int().min(1).max(100).default(10),
     })
     .prefault({}),
-  /** When the remaining APIs restart after their configuration is edited. `later`: not until this is `now` again. */
+  /** When the remaining APIs restart after their configuration is edited. `later` defers it until `now` is set. */
   restart: z.enum(["now", "later"]).default("now"),
-  /** `destroy`: a retirement ends by destroying those credentials on the host that an off-host archive holds. */
+  /** With `destroy`, a retirement finally destroys the host's credentials that are saved in an off-host archive. */
   credentials: z.enum(["keep", "destroy"]).default("keep"),
-  /** `clean`: the entries of retired hosts are deleted from /etc/hosts on the declared hosts. */
+  /** With `clean`, the entries of retired hosts are deleted from /etc/hosts on the declared hosts. */
   etcHosts: z.enum(["keep", "clean"]).default("keep"),
-  /** Accepted risks, by the names that a refusal shows. */
+  /** The risks that the user accepts, using the names shown in refusals. */
   acknowledge: z
     .array(
       z
@@ -213,38 +208,35 @@ export const settingsSchema = z.strictObject({
   lab: z.boolean().default(false),
 });
 
-/** The whole configuration of a stack, with its defaults. */
+/** The whole configuration of a stack, with the defaults filled in. */
 export type Settings = z.infer<typeof settingsSchema>;
 
-/** As a person writes it: what has a default may be missing. */
+/** The configuration as the user writes it, in which keys with a default may be missing. */
 export type GivenSettings = z.input<typeof settingsSchema>;
 
-/** A haproxy that is edited over SSH. */
 export type HaproxySettings = z.infer<typeof haproxy>;
 
-/** Any other load balancer: the administrator's own commands. The values of its environment are secrets. */
+/** A load balancer that is managed through the user's own commands. The values in `environment` are secrets. */
 export type CommandSettings = z.infer<typeof byCommand>;
 
-/** The keys below `openshift-masters:` that are read. */
 export const settingKeys = Object.keys(settingsSchema.shape) as readonly (keyof Settings)[];
 
 /**
- * Reads and checks the stack's configuration.
- * @param get the text of a key below `openshift-masters:`, JSON as the engine hands it over; undefined or empty: not
- *   set
- * @throws Refusal with one line for each thing that is wrong
+ * Reads and validates the stack's configuration.
+ * @param get returns the JSON text of a key under `openshift-masters:`, or undefined or "" if the key is not set
+ * @throws Refusal with one line for each problem
  */
 export const settingsFrom = (get: (key: string) => string | undefined): Settings =>
   checkSettings(Object.fromEntries(settingKeys.map((key) => [key, configuredValue(get(key))])));
 
-/** Keys below `openshift-masters:` that nothing reads: a slip of the pen must not pass for a default. */
+/** Finds unknown keys under `openshift-masters:`, so that a typo does not silently select a default. */
 export const unknownKeys = (keys: readonly string[]): string[] =>
   keys
     .filter((key) => key.startsWith("openshift-masters:"))
     .map((key) => key.slice("openshift-masters:".length))
     .filter((key) => !(settingKeys as readonly string[]).includes(key));
 
-/** Our keys below a misspelt `openshift-masters`: they would be ignored without a word. */
+/** Finds valid keys under a misspelled `openshift-masters` namespace, which would be silently ignored. */
 export const misspeltKeys = (keys: readonly string[]): string[] =>
   keys.filter((key) => {
     const [prefix = "", name = ""] = key.split(":");
@@ -252,7 +244,7 @@ export const misspeltKeys = (keys: readonly string[]): string[] =>
     return isNearly && (settingKeys as readonly string[]).includes(name);
   });
 
-/** @param keys all keys of a stack, with their namespaces @throws Refusal for one that would be ignored silently */
+/** Takes all keys of a stack, with their namespaces. @throws Refusal for a key that would be silently ignored */
 export function refuseUnreadKeys(keys: readonly string[]): void {
   const misspelt = misspeltKeys(keys);
   if (misspelt.length > 0)
@@ -265,7 +257,7 @@ export function refuseUnreadKeys(keys: readonly string[]): void {
     throw new Refusal("settings", `there is no key ${unknown.join(", ")}; there are ${settingKeys.join(", ")}`);
 }
 
-/** Parses a value as JSON; anything else stays text, so that a refusal can quote it. */
+/** Parses a value as JSON. Invalid JSON is returned as text, so that a refusal can quote it. */
 export function configuredValue(text: string | undefined): unknown {
   if (text === undefined || text === "") return undefined;
   try {
@@ -275,11 +267,7 @@ export function configuredValue(text: string | undefined): unknown {
   }
 }
 
-/**
- * Checks the stack's configuration.
- * @param raw value of each key; a missing key is absent or undefined
- * @throws Refusal with one line for each thing that is wrong
- */
+/** Validates the value of each key and fills in the defaults. @throws Refusal with one line for each problem */
 export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings {
   const set = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
   const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set, etcd: withoutEmptyHosts(set["etcd"]) };
@@ -300,7 +288,7 @@ export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings 
   return result.data;
 }
 
-/** With its last line deleted, `hosts:` stands there without a value. */
+/** When the user deletes the last entry of `hosts:`, the key is left without a value. That means no hosts. */
 const withoutEmptyHosts = (etcd: unknown): unknown =>
   typeof etcd === "object" && etcd !== null && "hosts" in etcd && (etcd.hosts === null || etcd.hosts === "")
     ? { ...etcd, hosts: {} }
@@ -329,10 +317,10 @@ const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
     given,
   );
 
-/** Values below these keys never appear in a message. */
+/** Values under these keys never appear in a message. */
 const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
 
-/** With a colon or a space missing, YAML reads a key and its value as one key. */
+/** Hides any value in the key. If a colon or a space is missing, YAML reads a key and its value as one key. */
 const shownKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
 
 /** A typo can also move a secret into the text of another value. */
@@ -352,7 +340,7 @@ function duplicates(settings: Settings): string[] {
   const places = new Map<string, string>();
   const wrong: string[] = [];
   const { masters, nodes } = settings;
-  // haproxy may run on a master or a node, and etcd on a node or a load balancer
+  // haproxy may run on a master or a node, and etcd may run on a node or a load balancer.
   const loadBalancers = notDeclaredIn(haproxiesIn(settings), { ...nodes, ...masters });
   const etcdHosts = notDeclaredIn(settings.etcd.hosts, { ...nodes, ...loadBalancers });
   for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
@@ -377,7 +365,7 @@ const notDeclaredIn = (hosts: HostLines, others: HostLines): HostLines =>
 const isSameHost = (address: string, other: HostLines[string] | undefined): boolean =>
   other !== undefined && canonicalAddress(other.address) === canonicalAddress(address);
 
-/** A host has one SSH connection, whichever role it is used for. */
+/** A host has one SSH connection for all of its roles, so its entries must have the same SSH settings. */
 const differentLogIns = (settings: Settings): string[] =>
   Object.entries(haproxiesIn(settings)).flatMap(([name, balancer]) =>
     (["masters", "nodes"] as const).flatMap((group) => {
@@ -392,7 +380,7 @@ const differentLogIns = (settings: Settings): string[] =>
     }),
   );
 
-/** A rehearsal host that is declared elsewhere too must have the same address there. */
+/** If the test restore host is also declared elsewhere, both entries must have the same address. */
 function otherAddress({ backup: { rehearsal }, ...settings }: Settings): string[] {
   if (typeof rehearsal === "boolean") return [];
   return (["masters", "loadBalancers", "nodes"] as const).flatMap((group) => {
@@ -414,15 +402,15 @@ const incomplete = ({ inventory: { host: elsewhere, ...inventory } }: Settings):
     : []),
 ];
 
-/** The load balancers that are reached over SSH. */
+/** Returns the load balancers that are managed over SSH. */
 export const haproxiesIn = ({ loadBalancers }: Pick<Settings, "loadBalancers">): Record<string, HaproxySettings> =>
   mapValues(loadBalancers, (entry) => (entry.kind === "haproxy" ? entry : undefined));
 
-/** Masters whose lines say `etcd: false`. */
+/** Returns the masters that are declared with `etcd: false`. */
 export const mastersWithoutEtcd = ({ masters }: Pick<Settings, "masters">): string[] =>
   Object.keys(masters).filter((name) => masters[name]?.etcd === false);
 
-/** Every declared host with its roles. @param masters in place of those of the configuration */
+/** Returns every declared host with its roles. @param masters overrides the masters of the configuration */
 export function declaredHosts(
   settings: Settings,
   masters: HostAddresses = addressesOf(settings.masters),
@@ -442,7 +430,7 @@ export function declaredHosts(
 
 export type LogIns = Readonly<Record<string, LogInSettings>>;
 
-/** Undefined for a host without settings of its own, or one that is not declared. */
+/** Returns the host's own SSH settings, or undefined if it has none or is not declared. */
 export function ownLogInOf({ masters, loadBalancers, nodes, etcd }: Settings, name: string): LogInSettings | undefined {
   const entry: object = masters[name] ?? loadBalancers[name] ?? nodes[name] ?? etcd.hosts[name] ?? {};
   const logIn = filterKeys({ ...entry }, (key) => key in logInFields);

@@ -1,24 +1,22 @@
 /**
- * Finds, in a file that a shell sources (etcd.conf, flanneld, master.env), the assignment of a key that takes effect —
- * the last one — and takes items out of its comma-separated value. Every byte outside that value stays as it is.
- * What cannot be read without running a shell (expansions, conditionals, values over several lines) is refused.
- * A note that lacks its `#` is passed over, as the shell does after a warning.
+ * Finds and edits the effective (last) assignment of a key in a file that a shell sources, such as etcd.conf, flanneld
+ * or master.env. Everything outside the value is preserved. Expansions, conditionals and multi-line values need a shell
+ * to evaluate, and are refused. A comment that lacks its `#` is skipped, as the shell does after a warning.
  */
 import { memoizeRecent } from "./collections.ts";
 import { Refusal } from "./text/refusal.ts";
 
-/** A run of the value inside one kind of quotes. */
+/** A part of the value that is unquoted or inside one pair of quotes. */
 interface Piece {
   readonly quote: string;
   readonly text: string;
 }
 
-/** The assignment that takes effect. */
 export interface Assignment {
   readonly key: string;
-  /** 1-based line number. */
+  /** The 1-based line number. */
   readonly line: number;
-  /** Offsets in the whole text of the value as written: with its quotes, without a trailing comment or line end. */
+  /** The offsets of the value in the file, including its quotes but not a trailing comment or line ending. */
   readonly start: number;
   readonly end: number;
   /** The value as the shell sees it, without quotes. */
@@ -26,25 +24,25 @@ export interface Assignment {
   readonly pieces: readonly Piece[];
 }
 
-/** A word of a line as written; `operator` is one of `;`, `&`, `|`, `(`, `)`, `<`, `>`. */
+/** A word or operator as written. The operators are `;`, `&`, `|`, `(`, `)`, `<` and `>`. */
 interface Token {
   readonly kind: "word" | "operator";
   readonly raw: string;
   readonly column: number;
 }
 
-/** One physical line, with what the lines before it left open. */
+/** One physical line, with the parser state that it inherits from earlier lines. */
 interface ScannedLine {
   readonly number: number;
   readonly offset: number;
   readonly tokens: readonly Token[];
-  /** The line without its comment and line end. */
+  /** The line without its comment and line ending. */
   readonly code: string;
-  /** It begins inside a quoted value, or continues the line before it. */
+  /** Whether the line begins inside a quoted value, or continues the previous line. */
   readonly carried: boolean;
-  /** What it leaves open: a quote, or `\` when it continues on the next line. */
+  /** The quote that is still open at the end of the line, or `\` if the line is continued. */
   readonly open: string;
-  /** Conditionals, loops, functions and here-documents around it. */
+  /** The number of enclosing conditionals, loops, functions and here-documents. */
   readonly depth: number;
 }
 
@@ -53,7 +51,7 @@ const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"/g;
 const OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
 const CLOSERS = new Set(["fi", "done", "esac", "}"]);
 const LEADS_COMMAND = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
-/** bash's keywords, and its built-in commands that can change variables or what it does with later lines. */
+/** bash's keywords, and the built-in commands that can change variables or affect later lines. */
 const SHELL_WORDS = new Set([
   ...OPENERS,
   ...CLOSERS,
@@ -61,11 +59,11 @@ const SHELL_WORDS = new Set([
   ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
   ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
 ]);
-/** Behind such a line, an unknown word may be a function or an alias, or its failure may end the shell. */
+/** After such a line, an unknown word may be a function or an alias, or its failure may make the shell exit. */
 const CHANGES_COMMANDS =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
-/** The lines that the shell does not pass over. Planners read the same few files many times. */
+/** Returns all lines except harmless comments that lack a `#`. Cached, because planners read the same files often. */
 const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
   const lines = scanLines(text);
   const notes = new Set(proseLines(lines).filter(isPassedOver));
@@ -73,8 +71,8 @@ const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
 });
 
 /**
- * The last assignment of `key`, or undefined when no line assigns it.
- * @throws Refusal naming line and key when the last line that could set it is not a plain `KEY=value`.
+ * Returns the last assignment of `key`, or undefined if no line assigns it.
+ * @throws Refusal with the line number if the last line that could set the key is not a plain `KEY=value`
  */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
   const last = commandLines(text).findLast((line) => concerns(line, key));
@@ -89,11 +87,11 @@ export function effectiveAssignment(text: string, key: string): Assignment | und
   return assignmentOn(last, key);
 }
 
-/** A line of prose without its `#`. */
+/** A line of ordinary text that was meant as a comment but lacks the `#`. */
 export interface UnmarkedNote {
-  /** From 1. */
+  /** The 1-based line number. */
   readonly line: number;
-  /** False if it has an open quote, a bracket or the like, so that the shell may not go on behind it. */
+  /** False if the line has an unclosed quote, a bracket or similar, which may stop the shell from reading further. */
   readonly isHarmless: boolean;
 }
 
@@ -109,31 +107,31 @@ function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
     );
 }
 
-/** Outside a conditional or loop, these words are a syntax error: `do not edit`. */
+/** Outside a conditional or loop, these words are a syntax error, as in the line `do not edit`. */
 const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
 
-/** The word is no assignment, not even a mistyped one (`KEY = value`), and the shell has no meaning for it. */
+/** Checks that the word is neither special to the shell nor an assignment, even a mistyped one (`KEY = value`). */
 function beginsProse(tokens: readonly Token[], at: number): boolean {
   const word = tokens[at];
   if (word?.kind !== "word" || SHELL_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
   return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
 }
 
-/** The shell looks for programs of these names and goes on; no program can change its variables. */
+/** The shell treats such a line as external commands and continues. External commands cannot change its variables. */
 const isPassedOver = ({ open, code, tokens }: ScannedLine): boolean =>
   open === "" &&
   beginsProse(tokens, 0) &&
   !/[$`]/.test(code) &&
   tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsProse(tokens, at + 1)));
 
-/** What `dropItems` leaves: the whole text, the items taken out, and the items (not blank) that stay. */
+/** The result of `dropItems`: the new text of the file, the removed items, and the remaining non-blank items. */
 export interface DroppedItems {
   readonly text: string;
   readonly dropped: readonly string[];
   readonly left: readonly string[];
 }
 
-/** Items of a comma-separated value, trimmed; a blank item (a trailing comma) is none. */
+/** Splits a comma-separated value into trimmed items. Blank items, as after a trailing comma, are left out. */
 export function itemsOf(value: string): string[] {
   return value
     .split(",")
@@ -141,7 +139,7 @@ export function itemsOf(value: string): string[] {
     .filter((item) => item !== "");
 }
 
-/** Removes the items that `leaves` picks, each with one comma; quotes and the other items stay. */
+/** Removes the items that match `shouldDrop`, each with one comma. Quotes and the other items are preserved. */
 export function dropItems(text: string, assignment: Assignment, leaves: (item: string) => boolean): DroppedItems {
   const items = assignment.value.split(",");
   const goes = items.map((item) => item.trim() !== "" && leaves(item.trim()));
@@ -152,13 +150,13 @@ export function dropItems(text: string, assignment: Assignment, leaves: (item: s
   return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, left };
 }
 
-/** Adds an item behind the last one, within its quotes. @param item needs no quotes itself */
+/** Appends an item inside the value's last quotes. The item itself must not need quoting. */
 export function appendItem(text: string, { end, value, pieces }: Assignment, item: string): string {
   const at = end - (pieces.at(-1)?.quote.length ?? 0);
   return `${text.slice(0, at)}${/(?:^|,)\s*$/.test(value) ? "" : ","}${item}${text.slice(at)}`;
 }
 
-/** Gives a key a value that needs no quotes: in its own place and quotes, or else on a new last line. */
+/** Replaces a key's value and keeps its quotes, or appends a new line. The value must not need quoting. */
 export function setValue(text: string, key: string, value: string): string {
   const assignment = effectiveAssignment(text, key);
   if (assignment === undefined) return `${text}${/(?:^|\n)$/.test(text) ? "" : "\n"}${key}=${value}\n`;
@@ -166,7 +164,7 @@ export function setValue(text: string, key: string, value: string): string {
   return text.slice(0, assignment.start) + quote + value + quote + text.slice(assignment.end);
 }
 
-/** Whether each character stays. A comma goes with the item before it, and none is left dangling at the end. */
+/** Returns a keep flag for each character. A removed item takes its comma along, and no trailing comma is left. */
 function keptCharacters(items: readonly string[], goes: readonly boolean[]): boolean[] {
   const lastKept = goes.lastIndexOf(false);
   return items.flatMap((item, index) => {
@@ -176,7 +174,7 @@ function keptCharacters(items: readonly string[], goes: readonly boolean[]): boo
   });
 }
 
-/** Quotes that held something and hold nothing now go as well, unless they are all that is left of the value. */
+/** Quotes that became empty are removed too, unless nothing else is left of the value. */
 function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): string {
   let offset = 0;
   const parts = pieces.map(({ quote, text }) => {
@@ -188,7 +186,7 @@ function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): strin
   return written.length > 0 ? written.join("") : (pieces[0]?.quote ?? "").repeat(2);
 }
 
-/** Could the line set the key? A mention in another key's value cannot, nor can `export KEY`. */
+/** Checks whether the line could set the key. A mention in another key's value cannot, and nor can `export KEY`. */
 function concerns(line: ScannedLine, key: string): boolean {
   if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
@@ -198,7 +196,7 @@ function concerns(line: ScannedLine, key: string): boolean {
   return assigned.some((name) => name === undefined || name === key);
 }
 
-/** Why the line cannot be edited, or undefined when it is a plain assignment. */
+/** Returns the reason why the line cannot be edited, or undefined if it is a plain assignment. */
 function obstacle(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = target(line) ?? {};
   const live = line.code.replace(QUOTED, (quoted) => (quoted.startsWith("'") ? "" : quoted));
@@ -219,7 +217,7 @@ function obstacle(line: ScannedLine, key: string): string | undefined {
   return undefined;
 }
 
-/** The word that assigns, when it is alone on the line or alone behind `export`. */
+/** Returns the line's only word, not counting a leading `export`. Returns undefined if the line has more. */
 function target(line: ScannedLine): Token | undefined {
   const [first, second] = line.tokens;
   if (line.tokens.length === 1) return first;
@@ -244,7 +242,7 @@ function scanLines(text: string): ScannedLine[] {
   let offset = 0;
   let open = "";
   let depth = 0;
-  /** What stands before the line where a backslash continues it. */
+  /** The last character before this line, if the previous line ends with a backslash. */
   let joined = "";
   for (const [index, whole] of text.split("\n").entries()) {
     const written = whole.replace(/\r$/, "");
@@ -264,7 +262,7 @@ function scanLines(text: string): ScannedLine[] {
   return lines;
 }
 
-/** Splits a line that begins inside `open`, behind `joined`; stops at a comment or an unclosed quote. */
+/** Splits a line into tokens, up to a comment or an unclosed quote. `open` and `joined` come from earlier lines. */
 function scan(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
   let at = open === "" || open === "\\" ? 0 : afterQuote(line, open);
@@ -283,13 +281,13 @@ function scan(line: string, open: string, joined: string): Pick<ScannedLine, "to
   return { tokens, code: line, open: "" };
 }
 
-/** The column behind the quote that closes here, -1 when none does. */
+/** Returns the column after the closing quote, or -1 if the quote is not closed on this line. */
 function afterQuote(line: string, quote: string): number {
   const closing = quote === "'" ? /^[^']*'/ : /^(?:\\.|[^"\\])*"/;
   return closing.exec(line)?.[0].length ?? -1;
 }
 
-/** Nesting after the line. A here-document is not read to its end: nothing after it is trusted. */
+/** Returns the nesting depth after the line. Here-documents are not parsed, so nothing after one is trusted. */
 function depthAfter(tokens: readonly Token[], before: number): number {
   let depth = before;
   let command = true;

@@ -1,7 +1,7 @@
 /**
- * Finds, in an `EnvironmentFile` of systemd, the assignment of a key that takes effect: the last one. systemd is no
- * shell: `;` begins a comment too, but only at a line's start; blanks around `=` do not count; `$` means nothing; and a
- * line that is no `KEY=value`, one with `export` among them, is passed over.
+ * Finds the effective (last) assignment of a key in a systemd `EnvironmentFile`. The syntax differs from a shell's: `;`
+ * also starts a comment, comments must start the line, spaces around `=` are ignored, and `$` is not special. Lines
+ * that are not `KEY=value`, including those with `export`, are skipped.
  */
 import type { Assignment } from "./shell-assignments.ts";
 import { Refusal } from "./text/refusal.ts";
@@ -13,18 +13,18 @@ const pieces = {
   name: /[^=\r\n]{1,999}/y,
   singleQuoted: /[^']{1,999}/y,
   doubleQuoted: /[^"\\]{1,999}|\\[^]?/y,
-  /** A backslash continues a line, and in RHEL 7's systemd a comment too. */
+  /** A backslash continues a line. In RHEL 7's systemd it also continues a comment. */
   restOfLine: /[^\\\r\n]{1,999}|\\[^]?/y,
 };
 
-/** The position behind all repetitions of the piece. */
+/** Returns the position after all consecutive matches of the pattern. */
 function skip(piece: RegExp, text: string, from: number): number {
   let at = from;
   for (piece.lastIndex = from; piece.test(text);) at = piece.lastIndex;
   return at;
 }
 
-/** A quote counts at a value's start and right behind another quoted part, and runs on over lines. */
+/** A quote is special only at the start of a value or right after another quoted part. It may span lines. */
 function endOfValue(text: string, from: number): number {
   let at = skip(pieces.blanks, text, from);
   while (text[at] === "'" || text[at] === '"') {
@@ -34,7 +34,6 @@ function endOfValue(text: string, from: number): number {
   return skip(pieces.restOfLine, text, at);
 }
 
-/** The last value of `key` as it is written, and its position. */
 function findLastValue(text: string, key: string): { written: string; from: number } | undefined {
   let last;
   for (let at = 0; at < text.length;) {
@@ -50,8 +49,8 @@ function findLastValue(text: string, key: string): { written: string; from: numb
 }
 
 /**
- * The last assignment of `key`, or undefined when no line assigns it.
- * @throws Refusal naming line and key when its value is not plain, or in one pair of quotes, on one line
+ * Returns the last assignment of `key`, or undefined if no line assigns it.
+ * @throws Refusal with the line number unless the value is on one line, and is unquoted or in one pair of quotes
  */
 export function systemdAssignment(text: string, key: string): Assignment | undefined {
   const last = findLastValue(text, key);

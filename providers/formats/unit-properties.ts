@@ -1,16 +1,16 @@
 /** Parses the `Name=value` lines that `systemctl show` prints for one unit. */
 import { parse } from "ini";
 
-/** Property name → value, in the order of the output. */
+/** Maps property names to values, in the order of the output. */
 export type UnitProperties = ReadonlyMap<string, string>;
 
 /** Values are kept exactly as printed, and other lines are ignored. If a property is repeated, the last value wins. */
 export function parseUnitProperties(output: string): UnitProperties {
-  // systemctl prints no sections, comments or escapes. Unquoted, ini would cut a value at `;` or `#` and unescape it.
+  // The ini parser would unescape a value and cut it at `;` or `#`, so quote it. systemctl prints values literally.
   const lines = [...output.matchAll(/^(\w+)=(.*)$/gm)].map(
     ([, name = "", value]) => `${name}=${JSON.stringify(value)}`,
   );
-  // ini converts true, false and null even in quotes.
+  // The ini parser converts true, false and null even when they are quoted.
   const properties: Record<string, string | boolean | null> = parse(lines.join("\n"));
   return new Map(Object.entries(properties).map(([name, value]) => [name, String(value)]));
 }

@@ -1,6 +1,6 @@
 /**
- * `/etc/etcd/etcd.conf`: reads values, and takes a member out of ETCD_INITIAL_CLUSTER (`name=peerURL,…`) or puts one
- * in. Only the line that takes effect changes; etcd needs no restart for it.
+ * Reads `/etc/etcd/etcd.conf`, and adds or removes members in ETCD_INITIAL_CLUSTER (`name=peerURL,…`). Only the
+ * assignment that takes effect is changed. etcd does not need a restart for this edit.
  */
 import { canonicalAddress } from "../addresses.ts";
 import { mapValues } from "../collections.ts";
@@ -13,22 +13,22 @@ const KEY = "ETCD_INITIAL_CLUSTER";
 
 const readers = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
 
-/** Who reads the file when etcd starts. */
+/** The program that parses the file when etcd starts. */
 export type ConfReader = keyof typeof readers;
 
-/** One entry of ETCD_INITIAL_CLUSTER. A member with several peer URLs has several entries of one name. */
+/** One entry of ETCD_INITIAL_CLUSTER. A member with several peer URLs has several entries with the same name. */
 export interface InitialMember {
   readonly name: string;
   readonly url: string;
 }
 
-/** A member as the cluster itself lists it. */
+/** A member as it appears in etcd's own member list. */
 export interface NamedMember {
   readonly name: string;
   readonly peerURLs: readonly string[];
 }
 
-/** Host (IPv6 without brackets, one spelling) and port of a URL; undefined when the text is none. */
+/** Parses the normalized host (IPv6 without brackets) and the port. Returns undefined if the text is not a URL. */
 export function hostAndPort(url: string): { host: string; port: string } | undefined {
   const match = /^(?:[a-z][a-z0-9+.-]*:\/\/)?(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::(\d+))?(?:[/?#]\S*)?$/i.exec(
     url,
@@ -38,8 +38,8 @@ export function hostAndPort(url: string): { host: string; port: string } | undef
 }
 
 /**
- * The entries of ETCD_INITIAL_CLUSTER, in the order of the file; none when it is not set.
- * @throws Refusal naming the line when an entry is not `name=url`.
+ * Returns the entries of ETCD_INITIAL_CLUSTER in file order, or an empty list if it is not set.
+ * @throws Refusal with the line number if an entry is not `name=url`
  */
 export function initialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
   const assignment = readers[reader](conf, KEY);
@@ -47,11 +47,9 @@ export function initialCluster(conf: string, reader: ConfReader = "shell"): Init
 }
 
 /**
- * Takes a member's entries out of ETCD_INITIAL_CLUSTER. An entry is the member's when host and port of its URL are
- * those of one of `peerURLs` exactly; without any `peerURLs`, when its name is. Nothing of the member there: the text
- * as it was.
- * @throws Refusal when the name stands at a URL that is not the member's (two candidates), when no entry would be left,
- *   or when the line cannot be edited safely.
+ * Removes a member's entries, if there are any, from ETCD_INITIAL_CLUSTER. Entries are matched by the exact host and
+ * port of one of `peerURLs`, or by name if the member has no `peerURLs`.
+ * @throws Refusal if the name is listed with another URL, no entry would be left, or the line cannot be edited safely
  */
 export function dropMember(
   conf: string,
@@ -72,10 +70,10 @@ export function dropMember(
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
 }
 
-/** Keys of one file that are read; etcd has about 70. */
+/** The maximum number of keys that are read from one file. etcd has about 70. */
 const mostSettings = 200;
 
-/** Every `ETCD_…` that the file sets. @throws Refusal naming the line where a value is not plain */
+/** Returns every `ETCD_…` variable that the file sets. @throws Refusal if a value is not a plain literal */
 export function etcdSettingsIn(conf: string, reader: ConfReader): Record<string, string> {
   const keys = new Set(conf.match(/\bETCD_[A-Z0-9_]+(?=[ \t]*=)/g));
   if (keys.size > mostSettings)
@@ -83,7 +81,7 @@ export function etcdSettingsIn(conf: string, reader: ConfReader): Record<string,
   return mapValues(Object.fromEntries([...keys].map((key) => [key, key])), (key) => readers[reader](conf, key)?.value);
 }
 
-/** The member that a master's own file describes. @throws Refusal when it lacks a name or a peer URL */
+/** Returns the member that a master's own etcd.conf describes. @throws Refusal if it lacks a name or a peer URL */
 export function ownMember(conf: string): NamedMember {
   const valueOf = (key: string): string => {
     const value = effectiveAssignment(conf, key)?.value ?? "";
@@ -93,7 +91,7 @@ export function ownMember(conf: string): NamedMember {
   return { name: valueOf("ETCD_NAME"), peerURLs: itemsOf(valueOf("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
 }
 
-/** A master's own file, for its first start as a new member beside these. @throws Refusal as `dropMember` does */
+/** Edits a master's etcd.conf so that it joins `others` as a new member. @throws Refusal as `dropMember` does */
 export const confForJoining = (conf: string, others: readonly NamedMember[]): string =>
   setValue(
     setValue(conf, KEY, [...others, ownMember(conf)].flatMap(entriesOf).join(",")),
@@ -101,14 +99,14 @@ export const confForJoining = (conf: string, others: readonly NamedMember[]): st
     "existing",
   );
 
-/** Adds a member to ETCD_INITIAL_CLUSTER, if that is set and lacks its name. @throws Refusal as `dropMember` does */
+/** Adds a member to ETCD_INITIAL_CLUSTER if that is set and lacks the name. @throws Refusal as `dropMember` does */
 export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
   const assignment = readers[reader](conf, KEY);
   if (assignment === undefined || initialCluster(conf, reader).some(({ name }) => name === member.name)) return conf;
   return appendItem(conf, assignment, entriesOf(member).join(","));
 }
 
-/** Names and URLs come from hosts, and go into a file that a shell runs. */
+/** Validates names and URLs, because they come from hosts and go into a file that a shell executes. */
 const entriesOf = ({ name, peerURLs }: NamedMember): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;

@@ -1,35 +1,34 @@
 /**
- * Readers of etcdctl's output, v2 and v3, etcd 3.2 to 3.4 (etcd's `etcdctl/ctlv2/command`,
- * `ctlv3/command/printer*.go`). Ids are 64-bit and stay hex strings without padding, as `member remove` takes them;
- * revisions stay decimal strings. Only what is understood counts: an exit code of 0 does not say that a member is
- * healthy.
+ * Parsers for the output of etcdctl v2 and v3, for etcd 3.2 to 3.4 (see etcd's `etcdctl/ctlv2/command` and
+ * `ctlv3/command/printer*.go`). The 64-bit ids are kept as unpadded hex strings, as `member remove` takes them, and
+ * revisions as decimal strings. Only parsed output is trusted: exit code 0 does not mean that a member is healthy.
  */
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-/** One line of `member list`. An unstarted member has no name yet, and is known by its peer URL. */
+/** One line of `member list`. An unstarted member has no name yet, and is identified by its peer URL. */
 export interface ListedMember {
-  /** Lower-case hex. */
+  /** The member id in lower-case hex. */
   readonly id: string;
   readonly name: string;
   readonly peerURLs: string[];
   readonly clientURLs: string[];
   readonly started: boolean;
-  /** It has no vote (3.4 and later). */
+  /** Whether the member is a non-voting learner (etcd 3.4 and later). */
   readonly learner: boolean;
 }
 
-/** One element of `endpoint status -w json`. Ids in hex; `leaderId` is "0" when the member knows no leader. */
+/** One element of `endpoint status -w json`. Ids are in hex. `leaderId` is "0" if the member has no leader. */
 export interface EndpointStatus {
   readonly endpoint: string;
   readonly clusterId: string;
   readonly memberId: string;
   readonly leaderId: string;
-  /** Decimal, as is `raftIndex`. */
+  /** A decimal number, like `raftIndex`. */
   readonly revision: string;
   readonly raftIndex: string;
   readonly version: string;
-  /** Bytes. */
+  /** The size in bytes. */
   readonly dbSize: number;
   readonly errors: string[];
 }
@@ -37,13 +36,13 @@ export interface EndpointStatus {
 /** One element of `endpoint hashkv -w json` (etcd 3.3 and later). */
 export interface EndpointHash {
   readonly endpoint: string;
-  /** Hex. */
+  /** The member id in hex. */
   readonly memberId: string;
-  /** The member's own newest revision, decimal. */
+  /** The member's newest revision, as a decimal number. */
   readonly revision: string;
-  /** Decimal, of the data between the compaction and the revision that was asked for. */
+  /** The hash of the data between the last compaction and the requested revision, as a decimal number. */
   readonly hash: string;
-  /** Decimal; "-1" when nothing was ever compacted. Hashes can be compared only where it is the same. */
+  /** A decimal number, or "-1" if etcd was never compacted. Two hashes are comparable only if this value is equal. */
   readonly compactRevision: string;
 }
 
@@ -54,17 +53,17 @@ export interface EndpointHealth {
   readonly detail: string;
 }
 
-/** `snapshot status`; `size` as printed (bytes in JSON, rounded like "25 MB" in the simple form). */
+/** The output of `snapshot status`. `size` is as printed: bytes in JSON, rounded ("25 MB") in the simple format. */
 export interface SnapshotStatus {
-  /** Lower-case hex. */
+  /** The snapshot's hash in lower-case hex. */
   readonly hash: string;
-  /** Decimal. */
+  /** The revision as a decimal number. */
   readonly revision: string;
   readonly keys: number;
   readonly size: string;
 }
 
-/** A member's 64-bit id as etcdctl takes it: lower-case hex, not padded. @throws Refusal for anything else */
+/** Formats a member id for etcdctl, as unpadded lower-case hex. @throws Refusal if it is not a 64-bit number */
 export function formatMemberId(decimal: string | bigint): string {
   const text = String(decimal);
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
@@ -73,9 +72,9 @@ export function formatMemberId(decimal: string | bigint): string {
 }
 
 /**
- * `member list` of v2, and of v3 in its simple form; log lines are passed over.
- * @throws Refusal quoting the first line that is not understood, and when there is no member at all: an etcd that
- *   answers has one, and an empty answer (`master-exec` without its pod) must not read as "the member is gone".
+ * Parses `member list` of v2, and of v3 in the simple format. Log lines are ignored.
+ * @throws Refusal if a line cannot be parsed or no member is listed. A running etcd has at least one member, so empty
+ * output (from `master-exec` when the pod is missing) must not be taken to mean that a member was removed.
  */
 export function parseMembers(stdout: string): ListedMember[] {
   const members = withoutLogLines(stdout).map(
@@ -98,7 +97,7 @@ function v2Member(line: string): ListedMember | undefined {
   return unstarted === undefined ? undefined : member(unstarted, "", at, "", false);
 }
 
-/** `id, started, name, peers, clients[, isLearner]`: several URLs of one field are joined by a bare comma. */
+/** Parses `id, started, name, peers, clients[, isLearner]`. URLs within a field are separated by "," with no space. */
 function v3Member(line: string): ListedMember | undefined {
   const [id = "", status = "", name, peers, clients, learner, ...more] = line.split(/, |,$/);
   const known = /^[0-9a-f]{1,16}$/i.test(id) && /^(un)?started$/.test(status) && /^(true|false)?$/.test(learner ?? "");
@@ -113,10 +112,9 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
 }
 
 /**
- * `endpoint status -w json`. Endpoints that did not answer are missing from it (the reason is on stderr): compare with
- * what was asked. A list of none is printed as `null`. Lines that are not the list (of stderr, in the same stream) are
- * passed over.
- * @throws Refusal when the text is not that JSON, or an element lacks its member id.
+ * Parses `endpoint status -w json`, ignoring any stderr lines mixed into it. etcdctl prints an empty list as `null`. It
+ * leaves out endpoints that did not respond, so callers must compare the result with the endpoints they queried.
+ * @throws Refusal if the text is not the expected JSON, or an element lacks its member id
  */
 export function parseEndpointStatus(json: string): EndpointStatus[] {
   const printed = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
@@ -142,8 +140,8 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
 }
 
 /**
- * `endpoint hashkv -w json`. Endpoints that gave no hash are missing from it.
- * @throws Refusal when the text is not that JSON, or an element lacks its member id or hash.
+ * Parses `endpoint hashkv -w json`. Endpoints that returned no hash are missing from the result.
+ * @throws Refusal if the text is not the expected JSON, or an element lacks its member id or hash
  */
 export function parseHashes(json: string): EndpointHash[] {
   const list = exactJson(json, "endpoint hashkv") ?? [];
@@ -166,8 +164,8 @@ export function parseHashes(json: string): EndpointHash[] {
 }
 
 /**
- * v3 `endpoint health`, stdout and stderr together (etcdctl 3.2 to 3.4 prints all of it on stderr). Other lines are log
- * lines and are passed over: an endpoint without a line is not healthy.
+ * Parses v3 `endpoint health` from stdout and stderr combined, because etcdctl 3.2 to 3.4 prints it on stderr. Log
+ * lines are ignored. An endpoint that has no line must be treated as unhealthy.
  */
 export function parseHealth(output: string): EndpointHealth[] {
   return trimmedLines(output).flatMap((line) => {
@@ -176,7 +174,7 @@ export function parseHealth(output: string): EndpointHealth[] {
   });
 }
 
-/** `alarm list`; log lines are passed over. @throws Refusal quoting a line that is not understood. */
+/** Parses `alarm list`, ignoring log lines. @throws Refusal if another line cannot be parsed */
 export function parseAlarms(stdout: string): { memberId: string; alarm: string }[] {
   return withoutLogLines(stdout).map((line) => {
     const [, id, alarm] = /^memberID:(\d+) alarm:(\w+)$/.exec(line) ?? [];
@@ -185,7 +183,7 @@ export function parseAlarms(stdout: string): { memberId: string; alarm: string }
   });
 }
 
-/** `snapshot status`, simple (`hash, revision, keys, size`) or JSON. @throws Refusal when it is neither. */
+/** Parses `snapshot status` as JSON or as `hash, revision, keys, size`. @throws Refusal for any other format */
 export function parseSnapshotStatus(stdout: string): SnapshotStatus {
   const printed = stdout.trim();
   if (printed.startsWith("{")) return snapshotFromJson(printed);
@@ -205,9 +203,9 @@ function snapshotFromJson(printed: string): SnapshotStatus {
 }
 
 /**
- * Revision and `count` of `get … -w json`: how many keys the range has, also where fewer are listed. etcd leaves out a
- * count of 0. Lines that are not JSON are passed over (etcdctl may warn, `master-exec` too).
- * @throws Refusal when there is no such JSON
+ * Parses the revision and `count` of `get … -w json`. `count` covers the whole key range, even if fewer keys are
+ * listed, and etcd omits it when it is 0. Other lines, such as warnings of etcdctl or `master-exec`, are ignored.
+ * @throws Refusal if the expected JSON is missing
  */
 export function parseCount(stdout: string): { revision: string; count: number } {
   const json = trimmedLines(stdout).find((line) => line.startsWith("{")) ?? "";
@@ -218,21 +216,21 @@ export function parseCount(stdout: string): { revision: string; count: number } 
   return { revision, count: Number(count) };
 }
 
-/** The line with a JSON list in output that may hold warnings too; an empty list where there is none. */
+/** Finds the line with a JSON list in output that may also contain warnings. Returns "[]" if there is none. */
 export const jsonListIn = (output: string): string => output.split("\n").find((line) => line.startsWith("[")) ?? "[]";
 
-/** etcdctl lacks the command (3.2 prints its help), or the etcd that it asks does. */
+/** Checks whether etcdctl or the etcd server lacks the command. etcdctl 3.2 prints its help in that case. */
 export const isNotOffered = (output: string): boolean =>
   /unknown (?:command|flag)|Endpoint related commands|code = Unimplemented|unknown (?:method|service)/i.test(output);
 
-/** Why there is no answer: etcdctl's last error, else its last line that is not from the JSON log. */
+/** Finds why etcdctl failed: its last error, or else its last line that is not part of the JSON log. */
 export function reasonIn(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "" && !/^(?:[[{]|null$)/.test(line));
   const reason = lines.findLast((line) => line.startsWith("Error")) ?? lines.at(-1) ?? "no answer";
   return escapeControls(reason.replace(/^Error:\s*/, "").trim()).slice(0, 200);
 }
 
-/** Parses JSON with integers as strings: `JSON.parse` would round ids and revisions above 2^53. */
+/** Parses JSON but keeps integers as strings, because `JSON.parse` would round ids and revisions above 2^53. */
 function exactJson(json: string, what: string): unknown {
   const token = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
   const quoted = json.replace(token, (match) => (/^-?\d+$/.test(match) ? `"${match}"` : match));
@@ -258,7 +256,7 @@ function trimmedLines(output: string): string[] {
     .filter((line) => line !== "");
 }
 
-/** Log lines of etcdctl 3.2 to 3.4. Errors are not among them: an error must not pass for an empty answer. */
+/** The log line formats of etcdctl 3.2 to 3.4. Errors must not match, or a failure would look like an empty result. */
 const logLines = [
   /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ [DINTW] \| /,
   /^\{"level":"(?:debug|info|warn)",/,

@@ -1,14 +1,11 @@
-/** The endpoint of a host's etcd, from the manifest of its static pod (vendor's 5.2.1.2). */
+/** Reads a host's etcd endpoint from its static pod manifest (Red Hat's guide, section 5.2.1.2). */
 import { parse } from "yaml";
 import { type HostIdentity, isAddressOf } from "../addresses.ts";
 import { memoizeRecent } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-/**
- * What `--endpoints` of the liveness probe says, one URL each; none when there is no such probe.
- * @throws Refusal when the text is no YAML
- */
+/** Returns the URLs in the liveness probe's `--endpoints`, if any. @throws Refusal if the text is not YAML */
 export function probeEndpoints(yaml: string): string[] {
   const command = probeCommand(yaml);
   return command.flatMap((word, at) => {
@@ -21,7 +18,7 @@ export function probeEndpoints(yaml: string): string[] {
   });
 }
 
-/** The words of the probe's command; one that a shell runs (`sh -c "etcdctl --endpoints …"`) is split at its blanks. */
+/** Returns the words of the liveness probe. A shell command (`sh -c "etcdctl …"`) is split at whitespace. */
 const probeCommand = memoizeRecent(16, (yaml): readonly string[] => {
   const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
   const etcd = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
@@ -45,10 +42,9 @@ const propertyOf = (value: unknown, name: string): unknown =>
 const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (value as unknown[]) : []);
 
 /**
- * The endpoint of this very host. A loopback address does not count: the member's certificate is not valid for it.
- * @returns undefined when the manifest names no endpoint
- * @throws Refusal when it is no YAML, or names other hosts only: a snapshot would be one of another member, or another
- *   cluster
+ * Returns the host's own endpoint, or undefined if the manifest has no endpoint. Loopback addresses are ignored,
+ * because the member's certificate is not valid for them.
+ * @throws Refusal if the text is not YAML or lists only other hosts, since the wrong etcd would then be backed up
  */
 export function ownEndpoint(yaml: string, host: HostIdentity): string | undefined {
   const named = probeEndpoints(yaml).filter((url) => !isLoopback(url));
@@ -60,7 +56,7 @@ export function ownEndpoint(yaml: string, host: HostIdentity): string | undefine
   );
 }
 
-/** The host of `https://ip:2379`, IPv6 without its brackets; empty for what is no such URL. */
+/** Returns the host of `https://ip:2379` (IPv6 without brackets), or "" if the URL has another form. */
 function hostIn(url: string): string {
   const [, six, other] = /^https?:\/\/(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):\d{1,5}\/?$/.exec(url) ?? [];
   return six ?? other ?? "";

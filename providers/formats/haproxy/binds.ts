@@ -1,4 +1,4 @@
-/** Where clients reach the servers: which `bind` leads to which section. */
+/** Works out which `bind` addresses lead to which backend and listen sections. */
 import { type HostIdentity, bracketIpv6, canonicalAddress } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -8,41 +8,40 @@ import { addressPart, portPart, serversOfHost } from "./servers.ts";
 
 /** One address that haproxy listens on. */
 export interface Bind {
-  /** Path. */
+  /** The path of the file. */
   readonly file: string;
   readonly section: string;
-  /** 1-based, within the file. */
+  /** The 1-based line number. */
   readonly line: number;
-  /** As written, without brackets: an IP address, a name, `*`, `::`, or empty for any. */
+  /** The address as written, without brackets: an IP address, a name, `*`, `::`, or "" for any address. */
   readonly address: string;
-  /** The port, or the first of a range; undefined unless it is written as a number. */
+  /** The port, or the first port of a range. Undefined unless it is written as a number. */
   readonly port: number | undefined;
 }
 
 /**
- * The TCP addresses of the frontends and listens that lead to a section in which one of the hosts has a server: by
- * `default_backend` (their own or that of `defaults`), by `use_backend` with a literal name, or because the listen is
- * that section. One for each of several comma-separated addresses, in file order; sockets are left out.
- * @throws Refusal as `dropHostServers`, when it cannot be told which lines are a host's.
+ * Returns the TCP addresses through which clients reach the hosts, in file order. These belong to listen sections that
+ * contain a host's server, and to sections that lead to one by `default_backend` (also inherited from `defaults`) or by
+ * `use_backend` with a literal name. @throws Refusal as `serversOfHost` does
  */
 export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
   linesLeadingTo(config, hosts).flatMap(bindsOf);
 
-/** Every TCP address that haproxy listens on. */
+/** Returns every TCP address that haproxy listens on. */
 export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(bindsOf);
 
 export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
 
-/** Whether a request to `host:port` arrives at this bind, as far as that can be told without DNS. */
+/** Checks whether a request to `host:port` arrives at this bind. Names are not resolved through DNS. */
 export const isBoundAt = (bind: Bind, api: string): boolean =>
   bind.port === portPart(api) &&
   (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(api)));
 
-/** `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9` */
+/** Returns text such as `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9`. */
 export const bindInWords = ({ address, port, file, line }: Bind): string =>
   `${escapeControls(bracketIpv6(address))}:${port ?? ""} in ${file} line ${line}`;
 
-/** Names by which those frontends tell TLS connections apart, as clients send them; in file order. */
+/** Returns the SNI names that are tested by the frontends leading to the hosts, in file order. */
 export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
   const lines = linesLeadingTo(config, hosts);
   const reached = new Set(lines.filter((line) => bindsOf(line).length > 0).map(({ section }) => section));
@@ -54,7 +53,7 @@ export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[
   return [...new Set(names)];
 }
 
-/** Lines of the frontends and listens by which clients reach those hosts. */
+/** Returns the lines of the frontend and listen sections through which clients reach the hosts. */
 function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
   const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const names = new Set([...wanted].map(({ name }) => name));
@@ -66,7 +65,7 @@ function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostI
   return lines.filter(({ section }) => leading.has(section));
 }
 
-/** The ports at which clients reach a section; none where that is not written as numbers and literal names. */
+/** Returns a lookup of the ports at which clients reach a section. Only numeric ports and literal names are found. */
 export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSection) => number[] {
   let ports: Map<ConfigSection | string, Set<number | undefined>> | undefined;
   return (section) => {
@@ -76,7 +75,7 @@ export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSecti
   };
 }
 
-/** By the section itself for a listen, by its name for all that others lead to. */
+/** The key is the section object for its own ports, and a section name for ports of the sections that lead to it. */
 function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | string, Set<number | undefined>> {
   const bound = groupBy(
     lines.filter((line) => bindsOf(line).length > 0),
@@ -90,7 +89,7 @@ function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | strin
   return ports;
 }
 
-/** Each frontend and listen, with the names of the sections to which it sends its clients. */
+/** Maps each frontend and listen section to the names of the sections to which it sends clients. */
 function targetsBySection(lines: readonly ConfigLine[]): Map<ConfigSection, string[]> {
   const used = new Map<ConfigSection, string[]>();
   const fallback = new Map<ConfigSection, string>();
@@ -104,7 +103,7 @@ function targetsBySection(lines: readonly ConfigLine[]): Map<ConfigSection, stri
   return new Map([...used].map(([section, names]) => [section, [...names, byDefault(section)]]));
 }
 
-/** haproxy 1.5 takes the addresses on the section's own line too: `listen api *:8443`. */
+/** haproxy 1.5 also accepts addresses in the section header, as in `listen api *:8443`. */
 function bindsOf({ file, number, section, keyword, words }: ConfigLine): Bind[] {
   const [, first = "", second = ""] = words;
   const written = keyword === "bind" ? first : keyword === section.kind && second.includes(":") ? second : "";

@@ -7,44 +7,44 @@ import { isWeightless, refuseAllDisabled, refuseEmptied, refuseUneditable } from
 import { type ServerLine, portPart, serverLines, serversOfHost } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";
 
-/** Where a server line of a host stands: `{ section: "backend mgmt8443", server: "master0", line: 42 }` (1-based). */
+/** The location of a server line, e.g. `{ section: "backend mgmt8443", server: "master0", line: 42 }` (1-based). */
 export interface ServerPlace {
   readonly section: string;
   readonly server: string;
   readonly line: number;
 }
 
-/** A server of a backend or listen section; `address` is `host:port` as written, without quotes. */
+/** A server of a backend or listen section. `address` is `host:port` as written, without quotes. */
 export interface ServerEntry extends ServerPlace {
   readonly address: string;
   readonly disabled: boolean;
 }
 
-/** `file` is a path; `line` counts within that file. */
+/** The location of a server line, including the path of its file. */
 export interface FilePlace extends ServerPlace {
   readonly file: string;
 }
 
-/** `file` is a path; `port` is undefined when it is missing, relative (`+1000`) or no number. */
+/** A server and the path of its file. `port` is undefined if it is missing, relative (`+1000`) or not a number. */
 export interface FileEntry extends ServerEntry {
   readonly file: string;
   readonly port: number | undefined;
-  /** A server without a port takes the client's: these, or none if they are not known. */
+  /** The ports that clients connect to, which a server without its own port uses too. Empty if they are unknown. */
   readonly clientPorts: readonly number[];
-  /** Disabled by `disableHostServers`; what an administrator disabled is not ours to enable. */
+  /** Whether `disableHostServers` disabled it. A server that an administrator disabled must never be enabled. */
   readonly marked: boolean;
-  /** `weight 0`: haproxy calls it drained, always. */
+  /** Whether the server has `weight 0`. haproxy always reports such a server as drained. */
   readonly weightless: boolean;
 }
 
 /**
- * Takes a host's `server` lines out of every backend and listen section of the files; every other byte stays, and a
- * file without such a line is the object given, as is a configuration without any. Source: OpenShift 3.11 Day Two
- * Operations Guide, "Decommissioning a master host".
- * @param accepted risks: a section that `lone-server:<its name>` is for may be left without a server
- * @param dispensable titles of the sections for which that risk counts; default: all that only this host serves
- * @throws Refusal naming file, line and section, when a section would keep no server that takes traffic, when another
- *   line needs the server by name or leads to the host, or when the meaning of a line is not certain.
+ * Removes a host's `server` lines from every backend and listen section, and preserves everything else. Unchanged
+ * files, and an unchanged configuration, are returned as the same objects. Source: OpenShift 3.11 Day Two Operations
+ * Guide, "Decommissioning a master host".
+ * @param accepted the acknowledged risks; `lone-server:<section name>` allows that section to be left without a server
+ * @param dispensable titles of the sections to which that risk applies; by default, those that only this host serves
+ * @throws Refusal if a section would have no active server, another line refers to the server or sends traffic to the
+ * host, or a line is ambiguous
  */
 export function dropHostServers(
   config: HaproxyConfig,
@@ -62,34 +62,28 @@ export function dropHostServers(
   return { config: withEditedLines(config, edits), dropped: ofHost.map(serverPlaceOf) };
 }
 
-/**
- * Every server of the backends and listens, in file order.
- * @throws Refusal naming a server line that cannot be read.
- */
+/** Returns the servers of all backend and listen sections, in file order. @throws Refusal for an invalid line */
 export function serverEntries({ lines, servers }: HaproxyConfig): FileEntry[] {
   return servers.map(entryReader(lines));
 }
 
-/**
- * The servers that stand for one host, in file order.
- * @throws Refusal as `dropHostServers`, when that cannot be told.
- */
+/** Returns one host's servers, in file order. @throws Refusal as `serversOfHost` does */
 export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostIdentity): FileEntry[] {
   return serversOfHost(servers, host).map(entryReader(lines));
 }
 
-/** What `disableHostServers` writes; the comment tells it from an administrator's `disabled`. */
+/** The text that `disableHostServers` adds. The comment distinguishes it from an administrator's `disabled`. */
 const ourMark = " disabled #openshift-masters";
 const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(ourMark);
 
 export const withoutOurMark = (body: string): string => body.replace(ourMark, "");
 
 /**
- * Marks a host's server lines `disabled`, or takes that very mark off again: what a reload uses for a drain where the
- * stats socket is not admin-level. On and off again gives the same bytes; a line that somebody else disabled stays so.
- * @param only which of the host's server lines are meant, e.g. those of one port; default all.
- * @throws Refusal naming file, line and section, when a section would keep no enabled server, or when it cannot be told
- *   what a line means.
+ * Adds or removes this program's `disabled` mark on a host's server lines. This drains a server through a reload when
+ * the stats socket has no admin level. Removing the mark restores the original bytes. Lines that an administrator
+ * disabled stay disabled.
+ * @param only selects some of the host's server lines, e.g. those of one port
+ * @throws Refusal if a section would have no enabled server, or a line is ambiguous
  */
 export function disableHostServers(
   config: HaproxyConfig,
@@ -134,7 +128,7 @@ function entryReader(lines: readonly ConfigLine[]): (server: ServerLine) => File
   };
 }
 
-/** The files with other bodies for some lines, or without them. */
+/** Replaces the text of the given lines. A line that is mapped to undefined is deleted. */
 function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, string | undefined>): HaproxyConfig {
   const edited = new Set([...edits.keys()].map((line) => line.file));
   return config.withTexts((file) =>
@@ -148,7 +142,7 @@ function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, s
   );
 }
 
-/** What is not edited is cut from the text as it is. */
+/** Unedited lines are copied from the original text. */
 function editedText(
   { text }: ConfigFile,
   lines: readonly ConfigLine[],
@@ -167,13 +161,13 @@ function editedText(
   return result + text.slice(from);
 }
 
-/** The mark stands behind the last word, in front of a comment. */
+/** Inserts the mark after the last word and before any comment. */
 function withDisabledMark(body: string): string {
   const end = haproxyWords(body).words.at(-1)?.end ?? body.length;
   return `${body.slice(0, end)}${ourMark}${body.slice(end)}`;
 }
 
-/** The files that haproxy reads, in the order of its command line; each is parsed once, when first needed. */
+/** The files that haproxy reads, in the order of its command line. They are parsed once, on first use. */
 export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
   readonly files: readonly T[];
   #lines: readonly ConfigLine[] | undefined;
@@ -187,15 +181,12 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
     return (this.#lines ??= readConfigLines(this.files));
   }
 
-  /**
-   * Every `server` line of the backends and listens, in file order.
-   * @throws Refusal each time, when such a line has an open quote or lacks its address.
-   */
+  /** All `server` lines in file order. @throws Refusal on every access if one has an open quote or no address */
   get servers(): readonly ServerLine[] {
     return (this.#servers ??= serverLines(this.lines));
   }
 
-  /** The configuration with other texts. Unchanged files, and an unchanged configuration, keep their identity. */
+  /** Replaces the text of each file. Unchanged files, and an unchanged configuration, stay the same objects. */
   withTexts(textOf: (file: ConfigFile) => string): HaproxyConfig {
     const files = this.files.map((file): ConfigFile => {
       const text = textOf(file);
@@ -205,10 +196,10 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
   }
 }
 
-/** The host's server lines for its API: when that restarts, its other services stay in the pool. */
+/** Returns only the server lines for the host's API. Its other services stay in their pools during an API restart. */
 export const apiLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
   hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
 
-/** A line without a port takes the client's. */
+/** A server line without a port uses the port that the client connected to. */
 export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity): boolean =>
   port === undefined ? clientPorts.length === 0 || clientPorts.includes(hostApiPort(node)) : port === hostApiPort(node);

@@ -1,4 +1,4 @@
-/** Where a lost server line goes back: among the lines of its section that are still there. */
+/** Finds the position at which to restore a removed server line, based on the neighboring lines that still exist. */
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { alignLines } from "../text/align-lines.ts";
@@ -8,43 +8,42 @@ import { Refusal } from "../text/refusal.ts";
 import { type ConfigLine, configLineAt } from "./lines.ts";
 import { type ServerLine, lineLocation } from "./servers.ts";
 
-/** A section as it is remembered from when the host had servers there, and as it is now. */
+/** A section as it was recorded while the host had servers in it (`lines`), and as it is now (`present`). */
 export interface FormerSection {
-  /** The file's. */
   readonly path: string;
   readonly lines: readonly ConfigLine[];
-  /** Lines behind which others may have been that are not remembered. */
+  /** Recorded lines that may have been followed by lines that were not recorded. */
   readonly gaps: ReadonlySet<ConfigLine>;
-  /** The host's. */
+  /** The host's recorded server lines. */
   readonly servers: readonly ServerLine[];
-  /** Empty when the section is gone. */
+  /** The section's current lines. Empty if the section no longer exists. */
   readonly present: readonly ConfigLine[];
 }
 
-/** A remembered server that its section lacks. If its old name is taken, `name` and `body` have a new one. */
+/** A recorded server that is missing from its section. If its name is now taken, `name` and `body` use a new name. */
 export interface LostServer extends ServerLine {
-  /** The line to write. */
+  /** The text of the line to write. */
   readonly body: string;
 }
 
-/** A server line that comes back, and the line of the present file behind which it goes. */
+/** A server to restore. `put` is its new line, which is inserted after the existing line `behind`. */
 export interface RestoredLine {
   readonly server: ServerLine;
   readonly put: ConfigLine;
   readonly behind: ConfigLine;
 }
 
-/** A server stays the same line when its options were changed in between. */
+/** Returns a key for comparing lines. A server line is identified by its name, because its options may change. */
 export function lineIdentity(line: ConfigLine): string {
   return line.keyword === "server" ? `server\n${line.words[1] ?? ""}` : line.body;
 }
 
 /**
- * A place for each of the missing servers: behind the nearest line above that is still there, else in front of the
- * nearest below, else behind the section's last server.
- * @param text the section's file.
- * @param keyOf of a present line: equal to `lineIdentity` of the remembered line that it was.
- * @throws Refusal naming the line above, when the place is between `.if` and `.endif`.
+ * Finds a position for each missing server: after the nearest preceding line that still exists, or else before the
+ * nearest following line, or else after the section's last server.
+ * @param text all lines of the section's file
+ * @param keyOf maps a current line to the `lineIdentity` of its recorded version
+ * @throws Refusal if the position is between `.if` and `.endif`
  */
 export function placeLostServers(
   section: FormerSection,
@@ -66,10 +65,10 @@ export function placeLostServers(
   });
 }
 
-/** Stands for the end of a section, which it always has. */
+/** A sentinel that is appended to both versions of a section, so that their ends match. */
 const SECTION_END = "\n";
 
-/** The present line for each remembered one. The header is left out: it says nothing about the order. */
+/** Maps each recorded line to its current line. The section header is skipped, as it does not indicate a position. */
 function presentLines(
   { lines, gaps, present }: FormerSection,
   missing: readonly ServerLine[],
@@ -89,7 +88,7 @@ function presentLines(
   return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
 }
 
-/** Playbooks renumber the servers, so a present server is the remembered one with its address, whatever its name. */
+/** Matches servers by address instead of by name, because the playbooks renumber the servers. */
 function keyByAddress(
   remembered: readonly ConfigLine[],
   keyOf: (line: ConfigLine) => string,
@@ -104,7 +103,7 @@ function keyByAddress(
   };
 }
 
-/** The present line behind which former line `at` goes. */
+/** Returns the current line after which the recorded line at index `at` is inserted. */
 function lineAbove(
   at: number,
   stands: readonly (ConfigLine | undefined)[],
@@ -123,13 +122,12 @@ function putBehind(text: readonly ConfigLine[], { file, number, section, eol }: 
   return configLineAt({ body, eol: eol || text[number]?.eol || eolOf(text) }, { file, number, section });
 }
 
-/** The file's lines with those that come back. */
 export function mergeRestoredLines(text: readonly ConfigLine[], added: readonly RestoredLine[]): ConfigLine[] {
   const behind = groupBy(added, (restored) => restored.behind);
   return text.flatMap((line) => [line, ...(behind.get(line) ?? []).map(({ put }) => put)]);
 }
 
-/** Only a file's last line may lack its end: one that no longer is the last gets one. */
+/** Only the last line of a file may lack a line ending, so this adds one to a line that is no longer last. */
 export function withLineEnds(text: readonly TextLine[]): readonly TextLine[] {
   const last = text.length - 1;
   return text.map((line, at) =>

@@ -1,36 +1,34 @@
 import { type TextLine, mapLines } from "../text/lines.ts";
 import { haproxyWordValues, haproxyWords, keywordOf } from "./tokens.ts";
 
-/** A file that haproxy reads; several come in the order of its command line. */
 export interface ConfigFile {
   readonly path: string;
   readonly text: string;
 }
 
-/** A line of haproxy's configuration with the section it stands in. */
 export interface ConfigLine extends TextLine {
   readonly file: ConfigFile;
-  /** 1-based, within its file. */
+  /** The 1-based line number within its file. */
   readonly number: number;
   readonly section: ConfigSection;
-  /** Stands between `.if` and `.endif`: whether haproxy reads it is decided at start. */
+  /** Whether the line is between `.if` and `.endif`, so that haproxy decides at startup whether to use it. */
   readonly conditional: boolean;
-  /** The first word, or empty. */
+  /** The first word, or "" if the line has none. */
   readonly keyword: string;
-  /** Quotes and escapes undone; `haproxyWords` tells where they stand. */
+  /** The words with quotes and escapes removed. Use `haproxyWords` to get their positions. */
   readonly words: readonly string[];
-  /** A quote is opened and never closed: haproxy refuses the file, and the words are a guess. */
+  /** Whether a quote is never closed. haproxy rejects such a file, and `words` is unreliable. */
   readonly unbalanced: boolean;
 }
 
-/** A section: its keyword and name (`backend mgmt8443`), and which of that title it is. */
+/** A section of the configuration. For the title `backend mgmt8443`, `kind` is `backend` and `name` is `mgmt8443`. */
 export interface ConfigSection {
   readonly kind: string;
   readonly name: string;
   readonly title: string;
-  /** 0-based among the sections of the same title in all files: haproxy 1.5 only warns about two. */
+  /** The 0-based index among sections with the same title in all files. haproxy 1.5 only warns about duplicates. */
   readonly occurrence: number;
-  /** The `defaults` section it takes its settings from. */
+  /** The `defaults` section from which this section inherits its settings. */
   readonly defaults: ConfigSection | undefined;
 }
 
@@ -40,13 +38,13 @@ const SECTION_KEYWORDS = new Set(
     "log-forward log-profile fcgi-app crt-store traces acme"
   ).split(" "),
 );
-/** What a file has before its first section. */
+/** The placeholder section for lines that come before a file's first section. */
 const NO_SECTION: ConfigSection = { kind: "", name: "", title: "", occurrence: 0, defaults: undefined };
 
 /**
- * The lines of all files, each with its words and its section. No section and no `.if` reaches into the next file;
- * `defaults` hold for the files that follow. Source: haproxy configuration manual, "Configuration file format" and
- * "Quoting and escaping". Before 1.6 quotes were plain characters; no server line of 1.5 holds one.
+ * Parses the lines of all files. A section or an `.if` ends with its file, but `defaults` also apply to later files.
+ * Source: haproxy configuration manual, "Configuration file format" and "Quoting and escaping". Before 1.6, quotes were
+ * ordinary characters, but server lines of 1.5 do not contain any.
  */
 export function readConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
   const open = sectionOpener();
@@ -65,10 +63,9 @@ export function readConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
   });
 }
 
-/** Where a line stands. */
 type LinePlace = Pick<ConfigLine, "file" | "number" | "section">;
 
-/** Words after the first are read on demand and not kept: with 20,000 lines, keeping them takes longer. */
+/** Parses the words after the keyword on demand. With 20,000 lines, storing them is slower than parsing again. */
 class ReadLine implements ConfigLine {
   readonly body: string;
   readonly eol: string;
@@ -97,11 +94,11 @@ class ReadLine implements ConfigLine {
   }
 }
 
-/** A line as it would be read there. */
+/** Parses a single line as if it were at the given position. */
 export const configLineAt = (line: TextLine, place: LinePlace): ConfigLine =>
   new ReadLine(line.body, line.eol, place, keywordOf(line.body), false);
 
-/** Makes a section of each header; its defaults are those of `from NAME`, or else the nearest above. */
+/** Returns a parser for section headers. A section inherits from `from NAME`, or else from the latest `defaults`. */
 function sectionOpener(): (words: readonly string[]) => ConfigSection {
   const counts = new Map<string, number>();
   const named = new Map<string, ConfigSection>();

@@ -1,14 +1,14 @@
 /**
- * Which lines name a server. Source: haproxy configuration manual, "Proxies", "Server and default-server options",
- * "Using ACLs and fetching samples". `nbsrv(api)` counts servers and names none.
+ * Finds the lines that refer to a server. `nbsrv(api)` only counts servers, so it is not a reference. Source: haproxy
+ * configuration manual, "Proxies", "Server and default-server options", "Using ACLs and fetching samples".
  */
 import type { ConfigLine } from "./lines.ts";
 import { optionsOf, hasServers, type ServerLine } from "./servers.ts";
 
-/** What only a section with servers may have; elsewhere haproxy ignores it, or does not start. */
+/** Keywords that are valid only in a section with servers. Elsewhere, haproxy ignores them or fails to start. */
 const SERVER_SECTION_KEYWORDS = /^(?:server|server-template|use-server|stick)$/;
 
-/** The servers that a line names, as `backend/server`; `?/server` where it may be any backend's. */
+/** Returns the servers that a line refers to, as `backend/server`, or as `?/server` if any backend may be meant. */
 export function mentionedServers(line: ConfigLine): string[] {
   const { section, keyword } = line;
   const isOfAny = /^(?:frontend|defaults)$/.test(section.kind) && !SERVER_SECTION_KEYWORDS.test(keyword);
@@ -46,13 +46,13 @@ function askedServers({ body }: ConfigLine, words: readonly string[]): string[] 
 const wordsAfter = (words: readonly string[], option: string): string[] =>
   words.filter((_, at) => words[at - 1] === option);
 
-/** The servers in `srv_is_up(backend/name)` and the like, and in `str(backend/name),srv_queue`. */
+/** Finds the servers in calls such as `srv_is_up(backend/name)` and `str(backend/name),srv_queue`. */
 function calledServers(text: string): string[] {
   const calls = text.matchAll(/\bsrv_\w+\(\s*["']?([^),\s"']+)|\bstr\(\s*["']?([^),\s"']+)["']?\s*\),srv_queue\b/g);
   return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
 }
 
-/** What a server's name or number is compared with: `acl x srv_name m1 m2`, `{ srv_name -m str m1 }`. */
+/** Returns the values that a sample fetch is compared with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
 function patternsOf(words: readonly string[], fetch: string): string[] {
   return words.flatMap((word, at) => {
     if (word !== fetch && !word.startsWith(`${fetch},`)) return [];
@@ -61,7 +61,7 @@ function patternsOf(words: readonly string[], fetch: string): string[] {
   });
 }
 
-/** The server numbers that a line asks for, as in `acl x srv_id 3`; undefined stands for a range or `gt 2`. */
+/** Returns the server ids that a line tests, as in `acl x srv_id 3`. A range or `gt 2` gives `[undefined]`. */
 export function testedNumbers(line: ConfigLine): (number | undefined)[] {
   if (!line.body.includes("srv_id")) return [];
   const patterns = patternsOf(line.words, "srv_id");
@@ -71,14 +71,14 @@ export function testedNumbers(line: ConfigLine): (number | undefined)[] {
     : numbers.filter((number) => number !== undefined);
 }
 
-/** The server numbers that stand for another server, or none, once the leaving ones are gone. */
+/** Returns the server ids that will refer to another server, or to none, once the leaving servers are removed. */
 export function staleNumbers(servers: readonly ServerLine[], leaving: ReadonlySet<ServerLine>): Set<number> {
   const before = serverNumbers(servers);
   const after = serverNumbers(servers.filter((server) => !leaving.has(server)));
   return new Set([...before].flatMap(([number, server]) => (after.get(number) === server ? [] : [number])));
 }
 
-/** haproxy gives a server without `id` the lowest number that is free behind the one before it. */
+/** haproxy gives a server without an `id` option the lowest free id above that of the previous such server. */
 function serverNumbers(servers: readonly ServerLine[]): Map<number, ServerLine> {
   const numbers = new Map<number, ServerLine>();
   for (const server of servers) {

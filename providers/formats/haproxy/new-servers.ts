@@ -1,4 +1,4 @@
-/** Server lines for a master that no pool has yet, written like those of the other masters. */
+/** Adds server lines for a master that is not in any pool yet, modeled on the lines of the other masters. */
 import { type HostIdentity, bracketIpv6, canonicalAddress, hostApiPort, isIpLiteral } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
@@ -8,13 +8,12 @@ import { withLineEnds } from "./former-positions.ts";
 import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
 import { haproxyWordValues, haproxyWords } from "./tokens.ts";
 
-/** Options whose value is that server's alone, or that keep it from serving. */
+/** Options that cannot be copied, because their value is specific to one server or they disable the server. */
 const ownOption = /^(?:id|cookie|addr|agent-addr|track|redir|verifyhost|disabled)$/;
 
 /**
- * Adds the host to each pool of the API that has all of the `others`, behind the last of their lines.
- * @param host its first address is the declared one, and so is that of the others
- * @throws Refusal where its line would be a guess
+ * Adds the host to each API pool that contains all of the `others`, after the last of their lines. The first address of
+ * each host must be its declared address. @throws Refusal if the new line cannot be derived with certainty
  */
 export function addHostServers(
   config: HaproxyConfig,
@@ -50,7 +49,7 @@ export function addHostServers(
 
 const byHand = "add its server line by hand, and reload haproxy";
 
-/** Another master's line. */
+/** Another master's server line, which serves as a model. `of` is that master. */
 interface ModelLine {
   readonly server: ServerLine;
   readonly of: HostIdentity;
@@ -79,7 +78,7 @@ function refuseGuess(all: readonly ModelLine[], { server, of }: ModelLine, host:
     throw refusal(`reaches ${of.name} by another address than the declared one`);
 }
 
-/** With the model's blanks, port and options; by address, which needs no name server. */
+/** Copies the model's spacing, port and options. The new line uses the host's address, so it does not need DNS. */
 function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
   const body = withoutOurMark(server.line.body);
   const { words } = haproxyWords(body);
@@ -94,7 +93,7 @@ function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly 
   ].join("");
 }
 
-/** The host's name where the model has its own, and otherwise the pool's next number. */
+/** Uses the host's name if the model server is named after its host, and otherwise the pool's next free number. */
 export function freeServerName(
   model: string,
   of: HostIdentity,

@@ -1,4 +1,4 @@
-/** Lines that send traffic to a host without being its server lines. */
+/** Finds lines, other than a host's server lines, that send traffic to the host. */
 import { type HostIdentity, addressMatcher } from "../addresses.ts";
 import { maskLine } from "../text/mask.ts";
 import type { HaproxyConfig } from "./edit.ts";
@@ -6,9 +6,8 @@ import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
 
 /**
- * Nothing else leads to the host: a `server-template`, a `dispatch`, a `set-dst`, or the health check of a server that
- * stays. Without its server lines the host would still be asked.
- * @throws Refusal naming the first line that does.
+ * Refuses if haproxy would still contact the host after its server lines are removed: through a `server-template`,
+ * `dispatch` or `set-dst`, or through the health check of a remaining server.
  */
 export function refuseOtherRoutes(
   lines: readonly ConfigLine[],
@@ -59,7 +58,7 @@ function healthRoute(words: readonly string[]): Route {
   return { to: words[at + 1] ?? "", does: (name) => `has the health of another server asked of ${name}` };
 }
 
-/** Every `server-template`, by its place and the name that its servers are made from. */
+/** Returns the location of every `server-template`, and the address from which its servers are created. */
 export const templatesIn = (
   config: HaproxyConfig,
 ): { file: string; line: number; section: string; address: string }[] =>

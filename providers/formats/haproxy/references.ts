@@ -1,4 +1,3 @@
-/** Refuses to take out a server that another line needs. */
 import type { HostIdentity } from "../addresses.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -7,9 +6,8 @@ import { mentionedServers, staleNumbers, testedNumbers } from "./mentions.ts";
 import { type ServerLine, bySection, lineLocation, lineRefusal, locationSeenFrom } from "./servers.ts";
 
 /**
- * No other line of the files needs the leaving servers by name or number: haproxy would not start, or a rule would
- * change its meaning in silence.
- * @throws Refusal naming the line that does.
+ * Refuses if another line refers to a leaving server by name or id. Without that server, haproxy would fail to start,
+ * or a rule would silently change its meaning.
  */
 export function refuseReferences(
   lines: readonly ConfigLine[],
@@ -50,7 +48,7 @@ function refuseReference(by: ConfigLine, { section, name, line }: ServerLine, ho
   );
 }
 
-/** `srv_id 3` is a position among the servers, and those behind a server that leaves move up. */
+/** `srv_id 3` refers to a position in the list of servers, so removing a server renumbers the servers after it. */
 function refuseServerNumbers(
   staying: readonly ConfigLine[],
   servers: readonly ServerLine[],

@@ -3,10 +3,7 @@ import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type ServerLine, bySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
 
-/**
- * The lines can be edited one by one: none is conditional or continued.
- * @throws Refusal naming the first that is not.
- */
+/** Refuses if a line cannot be edited on its own, because it is conditional or ends with a backslash. */
 export function refuseUneditable(servers: readonly ServerLine[], host: HostIdentity): void {
   for (const { line } of servers) {
     const refusal = (code: RefusalCode, why: string): Refusal => lineRefusal(code, line, `names ${host.name} ${why}`);
@@ -16,14 +13,13 @@ export function refuseUneditable(servers: readonly ServerLine[], host: HostIdent
   }
 }
 
-/** The risk's name for a pool that is left with one server, or none. */
+/** Returns the name of the risk for a pool that would be left with one server or none. */
 export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
 
 /**
- * No section loses its last server that takes traffic. A disabled, backup or weight-0 server does not count, nor does
- * a `server-template`, whose servers only DNS knows.
- * @param dispensable titles of the sections that `lone-server` may give up; default: all that only this host serves
- * @throws Refusal naming the section, the first leaving line and what would be left.
+ * Refuses if a section would lose its last server that takes traffic. Disabled, backup and weight-0 servers do not
+ * count. Nor does a `server-template`, because its servers come from DNS.
+ * @param dispensable titles of the sections that `lone-server` may empty; by default, those that only this host serves
  */
 export function refuseEmptied(
   servers: readonly ServerLine[],
@@ -48,10 +44,7 @@ export function refuseEmptied(
   }
 }
 
-/**
- * Disabling the lines leaves each section an enabled server (a backup one counts: it takes over).
- * @throws Refusal naming the section and the line.
- */
+/** Refuses if disabling the lines would leave a section with no enabled server. Backup servers count as enabled. */
 export function refuseAllDisabled(
   servers: readonly ServerLine[],
   leaving: readonly ServerLine[],
@@ -64,7 +57,7 @@ export function refuseAllDisabled(
   }
 }
 
-/** Each section's first leaving server, with those of its section that stay. */
+/** Returns the first leaving server of each section, together with that section's remaining servers. */
 function remainingServers(
   servers: readonly ServerLine[],
   leaving: readonly ServerLine[],
@@ -77,7 +70,7 @@ function remainingServers(
 
 const takesTraffic = (server: ServerLine): boolean => !server.disabled && !isWeightless(server);
 
-/** `weight 0`: it takes no new traffic. */
+/** A server with `weight 0` takes no new traffic. */
 export function isWeightless(server: ServerLine): boolean {
   const options = optionsOf(server);
   const weight = options.indexOf("weight");

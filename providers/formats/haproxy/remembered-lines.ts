@@ -1,4 +1,4 @@
-/** What a stack remembers of haproxy's files: enough to put a lost line back, nothing that is secret. */
+/** Records enough of haproxy's files in the stack's state to restore a removed server line, but no secrets. */
 import { hash } from "node:crypto";
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
@@ -29,20 +29,16 @@ import {
 import { haproxyWords } from "./tokens.ts";
 
 /**
- * What is remembered of the sections in which the hosts have servers, so that lost lines can come back where they
- * were. Key: `<path> <section title>`, with ` #2` for the second of the same title in that file; value: lines joined by
- * `\n`. A server line is there as it is, a line near one as `~` and four hex digits of its hash: its place can be found
- * again, and a secret cannot be guessed from it.
+ * The recorded lines of the sections in which the hosts have servers. The key is `<path> <section title>`, plus ` #2`
+ * for a repeated title. The value is the lines, joined by newlines. Server lines are stored as they are. Nearby lines
+ * are stored as `~` and four hex digits of their hash, which is enough to find them but not to guess a secret.
  */
 export type KnownLines = Readonly<Record<string, string>>;
 
-/** Lines above and below a server line that are remembered. */
+/** The number of lines that are recorded above and below each server line. */
 const LINES_AROUND = 3;
 
-/**
- * The same files and hosts give the same text.
- * @throws Refusal as `dropHostServers`, when it cannot be told which lines are a host's.
- */
+/** Records the hosts' sections. The result is deterministic. @throws Refusal as `serversOfHost` does */
 export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): KnownLines {
   const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const shorten = lineHasher();
@@ -54,12 +50,11 @@ export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly 
 }
 
 /**
- * Puts a host's lost server lines back where they were among the lines of their section, with the line end of their
- * neighbours. A section that has the host already stays as it is. A line that is remembered only as a hash stays lost.
- * A server whose name now belongs to another host gets the next free name. Where nothing comes back, the configuration
- * is the object given.
- * @throws Refusal naming file, section and line, when the section is gone, when another server has the line's `id` or
- *   `cookie`, or when the place is now between `.if` and `.endif`.
+ * Restores a host's missing server lines at their former positions, with the line ending of their neighbors. A line
+ * that is recorded only as a hash cannot be restored. If another host now has the server's name, the next free name is
+ * used. If nothing is missing, the same configuration object is returned.
+ * @throws Refusal if the section no longer exists, another server has the line's `id` or `cookie`, or the position is
+ * now between `.if` and `.endif`
  */
 export function restoreHostServers(
   config: HaproxyConfig,
@@ -77,7 +72,7 @@ export function restoreHostServers(
   return putLinesBack(config, sections, host, (line) => (isShown(line) ? lineIdentity(line) : shorten(line.body)));
 }
 
-/** @param keyOf equal for a present line and the remembered line that it was */
+/** @param keyOf maps a current line to the key of its recorded version */
 function putLinesBack(
   config: HaproxyConfig,
   sections: readonly FormerSection[],
@@ -130,7 +125,7 @@ function missingOf(
     .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
     .map((server) => {
       const isRenamed = namesOfOthers.has(server.name);
-      // a cookie may be shared on purpose, but one that was numbered like the names now belongs to another host
+      // A cookie may be shared on purpose. But if the servers were renumbered, it now belongs to another host.
       refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
       const { body } = server.line;
       if (!isRenamed) return { ...server, body };
@@ -172,7 +167,7 @@ function refuseGone({ path, servers: [first] }: FormerSection, host: HostIdentit
   );
 }
 
-/** Each backend and listen under its key of `KnownLines`. */
+/** Groups the lines by section, using the keys of `KnownLines`. */
 function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]> {
   const counts = new Map<string, number>();
   const sections = [...groupBy(lines, (line) => line.section).values()];
@@ -186,7 +181,7 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
   );
 }
 
-/** A server that a run had disabled for a while is remembered as enabled. */
+/** A server that this program disabled temporarily is recorded as enabled. */
 function linesOfSection(section: readonly ConfigLine[], shorten: (body: string) => string): string[] {
   const isNear = new Uint8Array(section.length);
   section.forEach((line, at) => {
@@ -200,7 +195,7 @@ function linesOfSection(section: readonly ConfigLine[], shorten: (body: string) 
 const isServer = (line: ConfigLine): boolean => line.keyword === "server";
 const isShown = (line: ConfigLine): boolean => isServer(line) && maskLine(line.body) === line.body;
 
-/** `~3f0a` for a line's body. A section may repeat a line thousands of times. */
+/** Returns a function that hashes a line to e.g. `~3f0a`. It caches, since a line may repeat thousands of times. */
 function lineHasher(): (body: string) => string {
   const known = new Map<string, string>();
   return (body) => {
@@ -210,7 +205,7 @@ function lineHasher(): (body: string) => string {
   };
 }
 
-/** A remembered section as lines. Their real numbers are unknown, so refusals do not cite the file itself. */
+/** Parses a recorded section. The real line numbers are unknown, so refusals cite the record instead of the file. */
 function formerSection(
   of: string,
   text: string,
@@ -224,8 +219,8 @@ function formerSection(
 }
 
 /**
- * The lines behind which others may be missing: remembered are only the three above and below each server line. (A
- * server line that is kept as a hash looks like any other line here, so there may be more than six in a row.)
+ * Finds the lines that may be followed by unrecorded lines, since only three lines on each side of a server are
+ * recorded. A hashed server line looks like any other line here, so more than six hashes may appear in a row.
  */
 function gapsIn(lines: readonly ConfigLine[]): Set<ConfigLine> {
   const gaps = new Set<ConfigLine>();

@@ -9,25 +9,22 @@ export interface ServerLine {
   readonly line: ConfigLine;
   readonly section: ConfigSection;
   readonly name: string;
-  /** As written, quotes undone: `192.168.55.12:8443`, `[fd00::12]:8443`, `ipv4@master-1.example.com:8443`. */
+  /** The address without quotes: `192.168.55.12:8443`, `[fd00::12]:8443`, `ipv4@master-1.example.com:8443`. */
   readonly address: string;
-  /** The address without family, brackets and port; empty for a socket. */
+  /** The address without its family prefix, brackets and port. Empty for a socket. */
   readonly machine: string;
-  /** Its own `disabled`/`enabled`, else what the `default-server` lines above it say. */
+  /** Taken from the server's own `disabled` or `enabled` option, or else from earlier `default-server` lines. */
   readonly disabled: boolean;
 }
 
 const FAMILY = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[46])@/;
-/** Server options whose next word is a value of their own, so that `cookie disabled` disables nothing. */
+/** Server options that take the next word as their value. For example, `cookie disabled` disables nothing. */
 const TAKES_VALUE =
   /^(?:cookie|track|redir|name|sni|id|observe|on-error|on-marked-down|on-marked-up|agent-send|namespace)$/;
-/** The names a stock installation gives to positions, whatever host stands there: roles/openshift_loadbalancer. */
+/** openshift-ansible (roles/openshift_loadbalancer) names servers by position, so such a name identifies no host. */
 const STOCK_NAME = /^master\d+$/;
 
-/**
- * Every `server` line of the backends and listens, in file order.
- * @throws Refusal when such a line has an open quote or lacks its address.
- */
+/** Parses all `server` lines in file order. @throws Refusal if one has an unclosed quote or no address */
 export function serverLines(lines: readonly ConfigLine[]): ServerLine[] {
   const noted = new Map<ConfigSection, boolean>();
   const inherited = (section: ConfigSection | undefined): boolean =>
@@ -41,7 +38,6 @@ export function serverLines(lines: readonly ConfigLine[]): ServerLine[] {
   });
 }
 
-/** A section of a kind that has servers to send clients to. */
 export const hasServers = ({ kind }: ConfigSection): boolean => kind === "backend" || kind === "listen";
 
 function readServerLine(line: ConfigLine, inherited: boolean): ServerLine {
@@ -61,38 +57,37 @@ function readServerLine(line: ConfigLine, inherited: boolean): ServerLine {
   };
 }
 
-/** `haproxy.cfg line 12 (backend mgmt8443)`: how every refusal names its place. */
+/** Formats a line's location for a refusal, e.g. `haproxy.cfg line 12 (backend mgmt8443)`. */
 export function lineLocation({ file, number, section }: ConfigLine): string {
   return `${file.path} line ${number}${section.title === "" ? "" : ` (${section.title})`}`;
 }
 
-/** A refusal about a line; `text` continues the sentence behind its place. */
+/** Creates a refusal whose message is the line's location followed by `text`. */
 export const lineRefusal = (code: RefusalCode, line: ConfigLine, text: string): Refusal =>
   new Refusal(code, `${lineLocation(line)} ${text}`, { about: lineLocation(line) });
 
-/** `line 12` seen from a line of the same file, else with the path. */
+/** Returns e.g. `line 12`, preceded by the path if the line is not in the same file as `from`. */
 export function locationSeenFrom(from: ConfigLine, { file, number }: ConfigLine): string {
   return file.path === from.file.path ? `line ${number}` : `${file.path} line ${number}`;
 }
 
-/** One string per section of all files. */
+/** Returns a key that is unique among the sections of all files. */
 export function sectionKey(section: ConfigSection): string {
   return `${section.title}\n${section.occurrence}`;
 }
 
-/** The servers of each section, under its `sectionKey`. */
 export const bySection = (servers: readonly ServerLine[]): Map<string, ServerLine[]> =>
   groupBy(servers, ({ section }) => sectionKey(section));
 
-/** What stands behind name and address. */
+/** Returns the words after the server's name and address. */
 export const optionsOf = ({ line }: ServerLine): string[] => line.words.slice(3);
 
-/** Whether a server's option is the mark `disabled`, not the value of the option before it. */
+/** Checks whether the word is the option `disabled`, and not the value of the preceding option. */
 function isDisabledMark(options: readonly string[], at: number): boolean {
   return options[at] === "disabled" && !TAKES_VALUE.test(options[at - 1] ?? "");
 }
 
-/** Options begin at word `from`; the last mark holds. */
+/** The options start at index `from`. The last `enabled` or `disabled` wins. */
 function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
   for (let at = words.length - 1; at >= from; at--) {
     if (words[at] === "enabled") return false;
@@ -101,7 +96,7 @@ function isDisabled(words: readonly string[], inherited: boolean, from: number):
   return inherited;
 }
 
-/** The address of `address[:port]`: family prefix, brackets and port taken off; empty for a socket path. */
+/** Strips the family prefix, brackets and port from `address[:port]`. Returns "" for a socket path. */
 export function addressPart(written: string): string {
   const bare = written.replace(FAMILY, "");
   if (bare.includes("/") || bare.includes("@")) return "";
@@ -109,7 +104,7 @@ export function addressPart(written: string): string {
   return bracketed?.[1] ?? bare.replace(/:[^:]*$/, "");
 }
 
-/** The port of `address:port`, or the first of a range; undefined unless it is written as a number. */
+/** Returns the port of `address:port`, or the first port of a range. Undefined unless it is written as a number. */
 export function portPart(written: string): number | undefined {
   const bare = written.replace(FAMILY, "");
   const port = bare.includes("/") || bare.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(bare)?.[1];
@@ -117,8 +112,8 @@ export function portPart(written: string): number | undefined {
 }
 
 /**
- * The host's server lines: by address, or by the server's name unless the line has another machine's IP address.
- * @throws Refusal when name and address contradict each other, or when the address comes from the environment.
+ * Finds the host's server lines by address, or by server name unless the line has another machine's IP address.
+ * @throws Refusal if name and address contradict each other, or an address comes from an environment variable
  */
 export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity): ServerLine[] {
   const isHost = addressMatcher(host);
@@ -156,7 +151,7 @@ function refuseContradictions(
   }
 }
 
-/** An address from haproxy's environment may be the host's: refused in API pools that have no line of it. */
+/** An address from an environment variable may be the host's, so it is refused in API pools that lack the host. */
 function refuseHiddenAddresses(
   servers: readonly ServerLine[],
   matching: ReadonlySet<ServerLine>,

@@ -1,17 +1,17 @@
 import { Refusal } from "../text/refusal.ts";
 
-/** A server's row of `show stat`; `status` is `UP`, `DOWN`, `UP 1/3`, `MAINT`, `DRAIN` or `no check`. */
+/** A server's row in `show stat`. `status` is `UP`, `DOWN`, `UP 1/3`, `MAINT`, `DRAIN` or `no check`. */
 export interface ServerStats {
   readonly backend: string;
   readonly server: string;
   readonly status: string;
-  /** Sessions now open (`scur`). */
+  /** The number of open sessions (`scur`). */
   readonly sessions: number;
-  /** The last health check's result, as `L4OK`; `INI` until the first has ended; empty without checks. */
+  /** The result of the last health check, e.g. `L4OK`. It is `INI` before the first result, and "" without checks. */
   readonly check: string;
 }
 
-/** In service, as a check has shown: before a server's first check haproxy calls it UP without knowing. */
+/** haproxy reports a server as UP before its first health check has finished, so UP alone is not enough. */
 export const isServing = ({ status, check }: ServerStats): boolean =>
   status === "no check" || (/^UP(?: \(via .*)?$/.test(status) && !check.endsWith("INI"));
 
@@ -19,9 +19,9 @@ const NOT_SERVERS = new Set(["FRONTEND", "BACKEND"]);
 const SERVER_TYPE = "2";
 
 /**
- * Reads the CSV that `show stat` prints (haproxy 1.5 to 2.x); columns are found by their header's name, since every
- * release adds some. Source: haproxy management guide, "CSV format".
- * @throws Refusal when the text has no such header, or a server's row lacks a value: a cut-off answer proves nothing.
+ * Parses the CSV of `show stat` (haproxy 1.5 to 2.x). Columns are found by name, since every release adds some. Source:
+ * haproxy management guide, "CSV format".
+ * @throws Refusal if the header or a server's value is missing, because truncated output cannot be trusted
  */
 export function statsOf(csv: string): ServerStats[] {
   const rows = csv.split(/\r?\n/).map((text, index) => ({ text, line: index + 1 }));
@@ -57,7 +57,7 @@ function statsOfRow(row: ReadonlyMap<string, string>, line: number): ServerStats
   return { backend, server, status, sessions: Number(sessions), check: row.get("check_status") ?? "" };
 }
 
-/** Fields of one row; `last_chk` and `check_desc` may be quoted and hold commas. */
+/** Splits a CSV row. `last_chk` and `check_desc` may be quoted and contain commas. */
 function fieldsOf(row: string): string[] {
   return [...row.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(([, quoted, plain]) => quoted ?? plain ?? "");
 }

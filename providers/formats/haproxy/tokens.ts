@@ -1,6 +1,6 @@
-/** Splits a line of haproxy's configuration into words; lines without quotes or comments take a faster way. */
+/** Splits a line of haproxy's configuration into words. Lines without quotes or comments take a fast path. */
 
-/** A word of a line as haproxy sees it: quotes and escapes undone, with its place in the line's bytes. */
+/** A word with its quotes and escapes removed, and its offsets in the line. */
 export interface Word {
   readonly value: string;
   readonly start: number;
@@ -18,7 +18,7 @@ const ESCAPED: Record<string, string> = {
   t: "\t",
 };
 
-/** The first word of a line, or empty. */
+/** Returns the first word of a line, or "" if the line has none. */
 export function keywordOf(body: string): string {
   let start = 0;
   while (start < body.length && isSpace(body.charCodeAt(start))) start++;
@@ -29,24 +29,24 @@ export function keywordOf(body: string): string {
     : body.slice(start, end);
 }
 
-/** Quotes, backslash and `#`. */
+/** Matches the character codes of both quotes, the backslash and `#`. */
 const isSpecial = (code: number): boolean => code === 34 || code === 39 || code === 92 || code === 35;
 
-/** The words of a line as haproxy splits them; a `#` outside quotes ends the line, even inside a word. */
+/** Splits a line as haproxy does. A `#` outside quotes starts a comment, even in the middle of a word. */
 export function haproxyWords(body: string): { words: Word[]; unbalanced: boolean } {
   return SPECIAL.test(body) ? quotedWords(body) : { words: plainWords(body), unbalanced: false };
 }
 
 const SPECIAL = /["'\\#]/;
 
-/** The words of a line, quotes and escapes undone. */
+/** Like `haproxyWords`, but returns the words without their offsets. */
 export function haproxyWordValues(body: string): string[] {
   return SPECIAL.test(body)
     ? quotedWords(body).words.map((word) => word.value)
     : body.split(SPACES).filter((word) => word !== "");
 }
 
-/** As C's isspace: blank, tab, and what ends lines. */
+/** The same whitespace characters as C's `isspace`. */
 const SPACES = /[ \t\n\v\f\r]+/;
 const isSpace = (code: number): boolean => code === 32 || (code >= 9 && code <= 13);
 

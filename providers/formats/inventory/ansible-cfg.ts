@@ -1,20 +1,17 @@
 /**
- * The inventory and the log-in that an `ansible.cfg` names, read as Ansible does: with Python's `configparser`.
- * The `ini` package misreads this format: it has no `key: value` or continuation lines, and cuts a value at any `#`.
+ * Reads the inventory path and login settings from `ansible.cfg`, following Python's `configparser` as Ansible does.
+ * The `ini` package cannot be used: it supports neither `key: value` nor continuation lines, and cuts values at `#`.
  */
 import { ownValue } from "../collections.ts";
 import { Refusal } from "../text/refusal.ts";
 
 const remedy = "name a file or folder in openshift-masters:inventory.path";
 
-/**
- * The value of `inventory` in `[defaults]`; undefined when it is not set.
- * @throws Refusal when Ansible could not read the file, or when it names no single inventory
- */
+/** Returns `inventory` in `[defaults]`, if set. @throws Refusal if the file is invalid or has no single inventory */
 export function inventoryOfAnsibleCfg(text: string, path: string): string | undefined {
   const named = cfgOptions(text, path).filter(({ key }) => key === "inventory");
   const inDefaults = named.filter(({ section }) => section === "defaults");
-  // what [DEFAULT] says holds in every section that is there
+  // Options in [DEFAULT] apply to every section that exists in the file.
   const general = /^\s*\[defaults\]/m.test(text) ? named.filter(({ section }) => section === "DEFAULT") : [];
   const values = (inDefaults.length > 0 ? inDefaults : general).map(({ value }) => value.join("\n").trim());
   if (new Set(values).size > 1)
@@ -27,7 +24,7 @@ export function inventoryOfAnsibleCfg(text: string, path: string): string | unde
   return value === undefined ? undefined : singleInventory(value, path);
 }
 
-/** Each log-in variable, with the option and the environment variable that apply where the inventory does not set it. */
+/** Each login variable, with the ansible.cfg option and the environment variable that provide its default. */
 const logInSettings = [
   ["ansible_user", "defaults remote_user", "ANSIBLE_REMOTE_USER"],
   ["ansible_port", "defaults remote_port", "ANSIBLE_REMOTE_PORT"],
@@ -43,7 +40,7 @@ const variableOfOption = new Map<string, string>(logInSettings.map(([variable, o
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The same as `logInOfAnsibleCfg`, for the environment, which overrides the file. */
+/** Like `logInOfAnsibleCfg`, but reads the environment, which overrides the file. */
 export const logInOfEnvironment = (environment: Environment): Map<string, string> =>
   new Map(
     logInSettings.flatMap(([variable, , name]): [string, string][] => {
@@ -52,7 +49,7 @@ export const logInOfEnvironment = (environment: Environment): Map<string, string
     }),
   );
 
-/** Expands `$NAME` and `${NAME}` as Python's `os.path.expandvars` does: a variable that is not set stays. */
+/** Expands `$NAME` and `${NAME}` like Python's `os.path.expandvars`, which leaves unset variables as they are. */
 export const expandVariables = (path: string, environment: Environment): string =>
   path.replaceAll(
     /\$(?:(\w+)|\{([^}]*)\})/g,
@@ -60,10 +57,10 @@ export const expandVariables = (path: string, environment: Environment): string 
       ownValue(environment, plain ?? braced ?? "") ?? written,
   );
 
-/** An expanded path still has a variable that is not set, or another user's home. */
+/** Checks whether an expanded path still contains an unset variable or another user's home (`~user`). */
 export const isUnexpandedPath = (path: string): boolean => /^~[^/]|\$[\w{]/.test(path);
 
-/** How it logs in, by the names of the variables that override it. @throws Refusal if Ansible could not read it */
+/** Returns the login settings, keyed by inventory variable name. @throws Refusal if Ansible could not read the file */
 export const logInOfAnsibleCfg = (text: string, path: string): Map<string, string> =>
   new Map(
     cfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {
@@ -84,9 +81,9 @@ export const logInOfAnsibleCfg = (text: string, path: string): Map<string, strin
 
 interface CfgOption {
   readonly section: string;
-  /** In small letters. */
+  /** The key in lower case. */
   readonly key: string;
-  /** Its lines: those that are indented deeper than the key belong to the value. */
+  /** The lines of the value. Lines that are indented deeper than the key continue the value. */
   readonly value: string[];
 }
 
@@ -122,11 +119,11 @@ function cfgOptions(text: string, path: string): CfgOption[] {
   return options;
 }
 
-/** `#` begins a comment only in front of a line, `;` also behind a blank. */
+/** `#` starts a comment only at the beginning of a line. `;` also starts one after whitespace. */
 const withoutComment = (line: string): string =>
   /^\s*#/.test(line) ? "" : line.replace(/(?:^|(?<=\s));.*$/s, "").trim();
 
-/** @throws Refusal as `inventoryOfAnsibleCfg` does */
+/** Returns the value if it is a single inventory path. @throws Refusal for a list, quotes or several lines */
 export function singleInventory(value: string, source: string): string {
   const parts = value.split(",");
   if (parts.length > 1)
@@ -142,7 +139,7 @@ export function singleInventory(value: string, source: string): string {
   return value;
 }
 
-/** @param expanded the value after its variables were expanded @throws Refusal if some are left */
+/** @throws Refusal if the expanded path still contains a template, an unset variable or `~user` */
 export function requireExpandedInventory(expanded: string, source: string): void {
   if (/[{}]/.test(expanded) || isUnexpandedPath(expanded))
     throw new Refusal(

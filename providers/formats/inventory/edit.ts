@@ -1,4 +1,4 @@
-/** Takes hosts out of an inventory of one file or several, proves the edit over all of them, and puts names back. */
+/** Removes hosts from an inventory of one or more files, verifies the result, and restores removed hosts. */
 import type { HostIdentity } from "../addresses.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
@@ -24,27 +24,27 @@ import {
 } from "./model/leave-group.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
-/** A host that is to be the first of a group. */
+/** A host that must be listed first in a group. */
 export interface FirstOfGroup {
   readonly group: string;
   readonly host: HostIdentity;
 }
 
 export interface LeavingIdentity extends HostIdentity {
-  /** It leaves `[etcd]`, and no other group. */
+  /** If set, the host is removed only from `[etcd]`. */
   readonly onlyEtcd?: true;
-  /** It leaves every group but these. */
+  /** If set, the host is removed from every group except these. */
   readonly keeps?: readonly KeptGroup[];
 }
 
-/** The inventory's names of the hosts that leave, by the groups that they leave. */
+/** The inventory names of the leaving hosts: those that leave all groups, only `[etcd]`, or all but some groups. */
 export interface LeavingNames {
   readonly wholly: ReadonlySet<string>;
   readonly onlyEtcd: ReadonlySet<string>;
   readonly keeps: ReadonlyMap<string, readonly KeptGroup[]>;
 }
 
-/** A name that is not in a group has nothing to keep there. @throws Refusal as `namesInInventory` does */
+/** A kept group is ignored for a name that is not in that group. @throws Refusal as `namesInInventory` does */
 export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
   const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keeps: new Map<string, KeptGroup[]>() };
   for (const host of leaving)
@@ -58,7 +58,7 @@ export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdenti
 
 export interface InventoryEdit {
   readonly text: string;
-  /** A leaving host was in it. */
+  /** Whether a leaving host was removed from the text. */
   readonly dropped: boolean;
   /** The hosts that were moved to the front of a group. */
   readonly moved: readonly FirstOfGroup[];
@@ -68,17 +68,16 @@ export interface FileEdit extends InventoryEdit {
   readonly path: string;
 }
 
-/** An inventory that was edited. */
 export interface EditedInventories {
-  /** One edit for each file that changes, in the order of writing. */
+  /** One edit for each changed file, in the order in which the files must be written. */
   readonly edits: readonly FileEdit[];
-  /** What all files say then. */
+  /** The whole inventory after the edits. */
   readonly after: Inventories;
 }
 
 /**
- * The inventory without these hosts, in every group and under every name, and with the holders of authorities first.
- * @throws Refusal naming the line that cannot be understood or edited, or what the edit would change besides
+ * Removes the hosts from every group and under all their names, and moves the hosts that hold a CA to the front.
+ * @throws Refusal if a line cannot be parsed or edited, or the edit would change anything else
  */
 export function editInventory(
   text: string,
@@ -91,8 +90,8 @@ export function editInventory(
 }
 
 /**
- * `editInventory` for several files. A file that ties a name to an address is written last, so that an interrupted edit
- * can still be understood and completed. @throws Refusal with the file's path, where there are several
+ * Like `editInventory`, for several files. A file that maps a name to an address is written last, so that the next run
+ * can still identify the host and complete an interrupted edit. @throws Refusal as `editInventory` does
  */
 export function editInventories(
   before: Inventories,
@@ -157,7 +156,7 @@ export function editInventories(
   return { edits, after };
 }
 
-/** @throws Refusal when a name cannot leave `[etcd]` alone */
+/** @throws Refusal if a name cannot be removed from `[etcd]` without other effects */
 function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
   if (names.size === 0) return before;
   const after = withoutNames(before, names, groupsOfEtcdAlone(before.resolved));
@@ -165,7 +164,7 @@ function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories
   return after;
 }
 
-/** @throws Refusal when the name cannot stay in these groups alone */
+/** @throws Refusal if the name cannot be kept in only these groups */
 function onlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
   const kept = groupsKeptWith(before.resolved, groups);
   const left = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
@@ -194,19 +193,18 @@ function withFileTexts(now: Inventories, texts: readonly string[]): Inventories 
   );
 }
 
-/** A host comes back into an inventory. */
+/** The inventory's text after a host is restored, and the positions of the restored lines. */
 export interface RestoredText {
   readonly text: string;
   readonly restored: readonly GroupPlace[];
 }
 
 /**
- * Puts a host, by all its names, back into the groups it had in `previous`, where it stood: behind the nearest line
- * above that both files have in that section, else in front of the nearest below, else behind the group's last host. A
- * group that has the host already stays as it is; `line` counts in the returned text. A range, a flow mapping or an
- * anchor of YAML comes back only where the lines around it are what the removal left.
- * @param isWanted the groups that it may come back into
- * @throws Refusal when its place is gone or changed, or when a line cannot be understood.
+ * Restores all names of a host to the groups that it had in `previous`, except groups that already have it. A line is
+ * inserted after the nearest earlier line that both files share, or else before the nearest later one, or else after
+ * the group's last host. A range, flow mapping or YAML anchor is restored only if its surrounding lines are unchanged.
+ * @param isWanted selects the groups to which the host may be restored
+ * @throws Refusal if the position no longer exists or has changed, or a line cannot be parsed
  */
 export function restoreNames(
   inventory: string,
@@ -230,7 +228,7 @@ export function restoreNames(
   }
 }
 
-/** The former YAML file without the host in the groups that it is not to come back into. */
+/** Returns the previous YAML text with the host removed from the groups to which it must not be restored. */
 function withoutUnwanted(
   inventory: string,
   previous: string,

@@ -1,4 +1,4 @@
-/** An inventory file in either form, read once, and what may be made of it. */
+/** A parsed inventory file, either INI or YAML, and the edits that it supports. */
 import { dropFromIni, inventoryOfIni, toFrontOfIni } from "./ini/edit.ts";
 import { readIni } from "./ini/read.ts";
 import type { MoveToFront } from "./model/first.ts";
@@ -11,19 +11,18 @@ import { toFrontOfYaml } from "./yaml/to-front.ts";
 export interface InventoryFile {
   readonly text: string;
   readonly inventory: Inventory;
-  /** What this file alone means. @throws Refusal naming the line of an undeclared group or a cycle */
+  /** This file's hosts and groups, resolved on their own. @throws Refusal for an undeclared group or a cycle */
   readonly resolved: ResolvedInventory;
   /**
-   * Without these names in `groups`, or else in any group; groups, their order, variables and comments stay, and so
-   * does every other byte. A range loses only these hosts: `m[1:3]` becomes `m1` and `m3`, with the range's variables.
-   * Nothing dropped: the text is the one given. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a
-   * master host".
+   * Removes the names from `groups`, or from all groups by default, and preserves everything else. A range is split:
+   * `m[1:3]` without m2 becomes `m1` and `m3`, both with the range's variables. Source: OpenShift 3.11 Day Two
+   * Operations Guide, "Decommissioning a master host".
    */
   drop(names: ReadonlySet<string>, groups?: ReadonlySet<string>): { text: string; dropped: GroupPlace[] };
   toFront(move: MoveToFront): string;
 }
 
-/** @throws Refusal naming the line that cannot be understood */
+/** @throws Refusal with the number of the line that cannot be parsed */
 export function readInventory(text: string, form: InventoryForm): InventoryFile {
   if (form === "ini") {
     const lines = readIni(text);

@@ -1,4 +1,4 @@
-/** Several files that are one inventory, read together and in Ansible's order. */
+/** Reads several files as one inventory, in the same order as Ansible. */
 import type { HostIdentity } from "../addresses.ts";
 import { withRefusalContext } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
@@ -6,30 +6,30 @@ import { namesOfHost } from "./model/host-names.ts";
 import { type HostDeclaration, type VarsFiles, inventoryForm, noVarsFiles } from "./model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 
-/** A file by its path, whose ending says how it is read, and its text. */
+/** A file's path and text. The file extension helps to decide how it is parsed. */
 export interface NamedText {
   readonly path: string;
   readonly text: string;
 }
 
-/** By name and bytewise, folder after folder. */
+/** Sorts paths as Ansible does: bytewise, one path component at a time. */
 export function byAnsibleOrder(a: Pick<NamedText, "path">, b: Pick<NamedText, "path">): number {
   const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
   return first && second ? Buffer.compare(first, second) : 0;
 }
 
-/** One of the files. It has no `resolved`: groups may be declared in another file. */
+/** One file of an inventory. It has no `resolved`, because its groups may be declared in another file. */
 export type InventoryPart = Omit<InventoryFile, "resolved"> & { readonly path: string };
 
 export interface Inventories {
   readonly files: readonly InventoryPart[];
-  /** What all of them declare; each declaration knows its file where there are several. */
+  /** The host declarations of all files. If there are several files, each declaration includes its path. */
   readonly inventory: { readonly hosts: readonly HostDeclaration[] };
   readonly resolved: ResolvedInventory;
   readonly beside: VarsFiles;
 }
 
-/** @throws Refusal naming the line, and the file where there are several */
+/** @throws Refusal with the line number, and with the path if there are several files */
 export const readInventories = (texts: readonly NamedText[], beside: VarsFiles = noVarsFiles): Inventories =>
   joinInventories(
     texts.map((text) => readInventoryPart(text, texts.length > 1)),
@@ -66,14 +66,13 @@ export function joinInventories(files: Inventories["files"], beside: VarsFiles):
   };
 }
 
-/** See `namesOfHost`. */
+/** Returns the names under which the inventory lists the host. See `namesOfHost`. */
 export const namesInInventory = ({ inventory, resolved }: Inventories, host: HostIdentity): Set<string> =>
   namesOfHost(inventory, resolved, host);
 
 /**
- * The declared hosts in the order in which the inventory lists them in a group, those it does not list there left out.
- * A host is found by its name, its address, or an alias with one of them as `ansible_host`.
- * @throws Refusal naming the line that does not tell which host it means
+ * Sorts the hosts by their order in an inventory group, and leaves out hosts that are not in the group.
+ * @throws Refusal as `namesOfHost` does
  */
 export function hostsInGroupOrder(all: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {
   const listed = all.resolved.groups.get(group)?.hosts ?? [];
@@ -85,7 +84,7 @@ export function hostsInGroupOrder(all: Inventories, group: string, hosts: readon
     .map(({ host }) => host);
 }
 
-/** What to do about a master whose lines were left in the groups of its scale-up; undefined for any other. */
+/** Returns advice for a master that was left in `[new_masters]` after its scale-up, and undefined for other hosts. */
 export function scaleUpRemedy(all: Inventories, host: HostIdentity): string | undefined {
   const isIn = (group: string): boolean => hostsInGroupOrder(all, group, [host]).length > 0;
   if (!isIn("new_masters")) return undefined;
@@ -100,10 +99,7 @@ export function scaleUpRemedy(all: Inventories, host: HostIdentity): string | un
   return `it still stands in [new_masters] after its scale-up: move its line ${moves.join(", and ")}`;
 }
 
-/**
- * Every group with all its hosts, those of child groups included: sorted, each once. `all` is always there, `ungrouped`
- * where a host is in no other.
- */
+/** Returns the sorted hosts of every group, including those of child groups. `ungrouped` is left out if empty. */
 export function inventoryGroups({ resolved }: Inventories): Record<string, string[]> {
   const shown = [...resolved.groups].filter(([name, { hosts }]) => name !== "ungrouped" || hosts.length > 0);
   return Object.fromEntries(shown.map(([name, { hosts }]) => [name, hosts.toSorted()]));

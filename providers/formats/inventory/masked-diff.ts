@@ -1,11 +1,11 @@
-/** The edit of an inventory as a diff for people: changed lines only, each hunk with its group, secrets masked. */
+/** Formats an inventory edit as a diff for display. It shows the group of each hunk, and masks secrets. */
 import { structuredPatch } from "diff";
 import type { FileReplacement } from "../facts.ts";
 import { isSecretKey, maskLine } from "../text/mask.ts";
 import { escapeControls } from "../text/quote.ts";
 import { type InventoryForm, inventoryForm } from "./model/inventory.ts";
 
-/** The unified diff without lines around it, since those may be variables; safe for a terminal. */
+/** Returns a unified diff that is safe for a terminal. It has no context lines, which could reveal variables. */
 export function inventoryDiffOf({ before, after }: FileReplacement): string {
   const { path, text } = before;
   const form = inventoryForm(before);
@@ -13,7 +13,7 @@ export function inventoryDiffOf({ before, after }: FileReplacement): string {
   const { hunks } = structuredPatch(path, path, text, after, "", "", { context: 0 });
   const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changed }) => {
     const group = oldLines > 0 ? old[oldStart - 1]?.group : now[newStart - 1]?.group;
-    // a side without lines is numbered by the line in front of it, as diff does
+    // As in diff, an empty side has the number of the preceding line.
     const at = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
     const shown = (side: readonly ShownLine[], start: number, count: number, sign: string): string[] =>
       side.slice(start - 1, start - 1 + count).map((line) => sign + line.text);
@@ -30,13 +30,13 @@ export function inventoryDiffOf({ before, after }: FileReplacement): string {
 
 interface ShownLine {
   readonly text: string;
-  /** `[masters]`, `masters.hosts`. */
+  /** The enclosing section or keys, e.g. `[masters]` or `masters.hosts`. */
   readonly group: string | undefined;
 }
 
 const longest = 500;
 
-/** Every line as it may be shown: what stands below a key that looks secret is masked too. */
+/** Masks secrets in every line, including everything that is nested under a key that looks secret. */
 function shownLines(text: string, form: InventoryForm): ShownLine[] {
   const path: { indent: number; key: string }[] = [];
   let secret = Infinity;

@@ -1,9 +1,9 @@
-/** The texts of an inventory. Their parse and last edit are cached, since a large one takes seconds to read. */
+/** The files of an inventory. The parsed result and the last edit are cached, since parsing can take seconds. */
 import { type EditedInventories, type FirstOfGroup, type LeavingIdentity, editInventories } from "./edit.ts";
 import { type Inventories, type NamedText, readInventories } from "./files.ts";
 import { type VarsFiles, noVarsFiles } from "./model/inventory.ts";
 
-/** What was made of the texts so far. */
+/** The cached parse result, last edit, and last result of `other`. */
 interface KnownOfTexts {
   read?: Inventories;
   edit?: { readonly asked: string; readonly made: EditedInventories };
@@ -11,12 +11,12 @@ interface KnownOfTexts {
 }
 
 export class InventoryTexts<File extends NamedText = NamedText> {
-  /** In the order in which Ansible reads them. */
+  /** The files in the order in which Ansible reads them. */
   readonly files: readonly File[];
   readonly beside: VarsFiles;
   readonly #known: KnownOfTexts;
 
-  /** @param like earlier texts, whose cache is reused if they are the same */
+  /** @param previous an earlier instance, whose cache is reused if its files are identical */
   constructor(files: readonly File[], like?: InventoryTexts, beside = like?.beside ?? noVarsFiles) {
     this.beside = beside;
     this.files = files;
@@ -33,9 +33,8 @@ export class InventoryTexts<File extends NamedText = NamedText> {
   }
 
   /**
-   * The inventory without these hosts. The planners and checks of a plan ask for the same edit, so the last one is
-   * kept.
-   * @throws Refusal as `editInventories` does
+   * Returns the inventory without these hosts. The last result is cached, because the planners and checks all request
+   * the same edit. @throws Refusal as `editInventories` does
    */
   edited(leaving: readonly LeavingIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {
     const question = JSON.stringify([leaving, firsts]);
@@ -44,7 +43,7 @@ export class InventoryTexts<File extends NamedText = NamedText> {
     return this.#known.edit.made;
   }
 
-  /** The inventory in another state, as git has it or with more files. The last such state is kept. */
+  /** Returns another version of the inventory, e.g. as committed in git or with more files. The last one is cached. */
   other<Other extends NamedText>(files: readonly Other[]): InventoryTexts<Other> {
     const other = new InventoryTexts(files, this.#known.other, this.beside);
     this.#known.other = other;

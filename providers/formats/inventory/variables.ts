@@ -1,8 +1,8 @@
-/** The variables that say where a host is and how Ansible logs in to it, and their values as text. */
+/** The inventory variables for a host's address and login, and the conversion of their values to text. */
 import { pythonString } from "./model/host-names.ts";
 import type { VariableValue, Variables } from "./model/inventory.ts";
 
-/** The names of each; the first that is set counts, as for Ansible. */
+/** The variable names for each setting. As in Ansible, the first one that is set wins. */
 export const connectionVariables = {
   host: ["ansible_ssh_host", "ansible_host"],
   clusterAddress: ["openshift_ip"],
@@ -27,10 +27,10 @@ export const usedVariableNames: ReadonlySet<string> = new Set([
   ...passwordVariables,
 ]);
 
-/** Stands for a value that only Ansible can read. */
+/** A placeholder for a value that only Ansible can read. */
 export const sealedValue: VariableValue = { form: "yaml", text: "!vault" };
 
-/** Only the variables that are used here; of a password, only that it is set. */
+/** Keeps only the variables that this program uses. A password is replaced by a placeholder. */
 export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): Variables =>
   new Map(
     [...all]
@@ -41,11 +41,11 @@ export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): 
       ]),
   );
 
-/** A value without its quotes and escapes, empty for null; undefined where it is encrypted. */
+/** Returns a value without its quotes and escapes. Null gives "", and an encrypted value gives undefined. */
 export function valueAsText({ form, text }: VariableValue): string | undefined {
   if (form === "ini") {
     const inner = pythonString(text);
-    // a comment may follow what Python reads as a literal
+    // A Python literal may be followed by a comment.
     return inner === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : inner.replace(/\\(["'\\])/g, "$1");
   }
   if (text.startsWith("!vault")) return undefined;

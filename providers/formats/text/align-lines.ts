@@ -1,15 +1,15 @@
-/** Where the lines of one text stand in another: a longest common subsequence, affordable for files of any length. */
+/** Matches the lines of two texts by longest common subsequence, with a faster approximation for large files. */
 
-/** For every line of the one text its index in the other, or undefined. */
+/** For each line of the first text, its index in the second text, or undefined if it has no match. */
 type Alignment = (number | undefined)[];
 
-/** So many pairs of lines are compared directly, in some 10 ms. Longer texts are first cut at common lines. */
+/** Comparing this many pairs of lines takes about 10 ms. Longer texts are first split at lines that they share. */
 const AFFORDABLE = 2_000_000;
 
 /**
- * For every line of `before` the index of the same line in `after`, or undefined; lines are the same when their keys
- * are equal. Repeated lines (blank ones, `#`) keep their order, and where several would do, neighbours stay neighbours.
- * @param gaps the lines of `before` behind which others may be missing, so that the next one need not be a neighbour.
+ * Finds each line of `before` in `after`. Repeated lines, such as blank ones, keep their order. If there are several
+ * matches, the one that keeps adjacent lines adjacent is preferred.
+ * @param gaps indexes in `before` after which lines may be missing, so that the next line need not be adjacent
  */
 export function alignLines(
   before: readonly string[],
@@ -33,7 +33,7 @@ export function alignLines(
 const shifted = (alignment: Alignment, by: number): Alignment =>
   alignment.map((at) => (at === undefined ? undefined : at + by));
 
-/** Cuts at the lines that both have exactly once, and aligns the pieces; without such a line nothing matches. */
+/** Splits at lines that occur exactly once in both texts, and aligns the parts. Without any, nothing matches. */
 function alignMiddle(before: readonly string[], after: readonly string[]): Alignment {
   if (before.length * after.length <= AFFORDABLE) return alignByTable(before, after, new Set());
   const anchors = rising(onceInBoth(before, after));
@@ -66,7 +66,7 @@ function placesOnce(keys: readonly string[]): Map<string, number | undefined> {
   return places;
 }
 
-/** The longest part of the pairs (in order of `i`) in which `j` rises, found by patience sorting. */
+/** Finds the longest subsequence of the pairs (sorted by `i`) in which `j` increases, using patience sorting. */
 function rising(pairs: readonly Pair[]): Pair[] {
   const piles: { pair: Pair; under: number }[][] = [];
   for (const pair of pairs) {
@@ -88,8 +88,8 @@ function rising(pairs: readonly Pair[]): Pair[] {
 }
 
 /**
- * `best[i][j]`: what the lines from i and from j on are worth together, `met[i][j]`: the same when i stands for j. A
- * common line is worth more than all neighbourhoods, one more for each that follows its neighbour.
+ * `best[i][j]` is the best score for the lines from i and j onward. `ifMatched[i][j]` is that score if line i is
+ * matched with line j. Adjacent matches earn a bonus of 1, and one more match always outweighs all bonuses.
  */
 function alignByTable(before: readonly string[], after: readonly string[], gaps: ReadonlySet<number>): Alignment {
   const width = after.length + 1;

@@ -1,6 +1,4 @@
-/** Durations as people read them. */
-
-/** `0.4 s`, `12 s`, `4 min 27 s`; an estimate has one unit and no tenths: `1 s`, `95 s`, `3 min`. */
+/** Returns e.g. `0.4 s`, `12 s` or `4 min 27 s`. An estimate has one unit and no decimals: `95 s`, `3 min`. */
 export function formatDuration(seconds: number, precision: "measured" | "estimate" = "measured"): string {
   const whole = Math.round(seconds);
   if (precision === "estimate") return whole < 100 ? `${Math.max(1, whole)} s` : `${Math.round(seconds / 60)} min`;

@@ -1,15 +1,15 @@
-/** A line of a file: its bytes without the line end, and the line end, so that joining gives the file back. */
+/** A line split into its text and its line ending, so that joining the lines reproduces the file exactly. */
 export interface TextLine {
   readonly body: string;
   readonly eol: string;
 }
 
-/** Splits at `\n`; `\r\n` stays whole, a last line without an end has `eol: ""`. `joinLines` is the inverse. */
+/** Splits at LF or CRLF. A last line without a line ending has `eol: ""`. `joinLines` is the inverse. */
 export function splitLines(text: string): TextLine[] {
   return mapLines(text, (body, eol) => ({ body, eol }));
 }
 
-/** `splitLines` for readers that turn each line into something else: a large file is not held in memory twice. */
+/** Like `splitLines`, but converts each line immediately, so that a large file is not held in memory twice. */
 export function mapLines<T>(text: string, to: (body: string, eol: string) => T): T[] {
   const mapped: T[] = [];
   for (let start = 0; start < text.length;) {
@@ -22,15 +22,14 @@ export function mapLines<T>(text: string, to: (body: string, eol: string) => T):
   return mapped;
 }
 
-/** The line end of a file, for a new line: that of its first line. */
+/** Returns the line ending to use for a new line, which is the first line ending in the file. */
 export const eolOf = (lines: readonly TextLine[]): string => lines.find(({ eol }) => eol !== "")?.eol ?? "\n";
 
-/** The file's text again. */
 export function joinLines(lines: readonly TextLine[]): string {
   return lines.map((line) => line.body + line.eol).join("");
 }
 
-/** Puts a line in front of index `at`. A line that stops being the last gets a line end if it had none. */
+/** Inserts a line before index `at`. A line that is no longer last gets a line ending if it had none. */
 function insertLine(lines: readonly TextLine[], at: number, line: TextLine): TextLine[] {
   const result = [...lines.slice(0, at), line, ...lines.slice(at)];
   const eol = eolOf(lines);
@@ -39,14 +38,14 @@ function insertLine(lines: readonly TextLine[], at: number, line: TextLine): Tex
   );
 }
 
-/** In front of line `at` (0-based) of the present file, and in place of `replaced` lines, these lines. */
+/** An edit that replaces `replaced` lines (possibly 0) with `lines`, starting at the 0-based index `at`. */
 export interface Insertion {
   readonly at: number;
   readonly replaced: number;
   readonly lines: readonly TextLine[];
 }
 
-/** Two in front of the same line keep their order. */
+/** Two insertions at the same index keep their order. */
 export const withInsertions = (lines: readonly TextLine[], insertions: readonly Insertion[]): readonly TextLine[] =>
   insertions.toSorted((a, b) => a.at - b.at).reduceRight(inserted, lines);
 

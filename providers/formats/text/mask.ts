@@ -1,8 +1,7 @@
-/** What looks secret in a line of text. */
+/** Detects and masks likely secrets in a line of text. */
 
 const secretWord =
   "(?:pass(?:word|phrase|wd)?|secret|token|auth(?:entication|orization)?|encryption|credential|private|api_?key|bindpw)";
-/** Whether a key's name says that its value is a secret. */
 export const isSecretKey = (key: string): boolean => new RegExp(secretWord, "i").test(key);
 
 const keyed = new RegExp(
@@ -11,8 +10,8 @@ const keyed = new RegExp(
 );
 
 /**
- * Masks what looks secret in a line, keeping its key: `bindPassword: x`, `stats auth u:p`, `key='x'`, a URL's password,
- * long runs of base64. Rather too much than too little.
+ * Masks likely secrets but keeps their keys. It covers `bindPassword: x`, `stats auth u:p`, `key='x'`, passwords in
+ * URLs and long base64 strings. When in doubt, it masks too much rather than too little.
  */
 export function maskLine(line: string): string {
   if (/-----BEGIN|^[+\- ]?\s*[A-Za-z0-9+/=]{60,}$/.test(line)) return `${line.slice(0, 1)}[masked]`;

@@ -1,12 +1,9 @@
 import { Refusal } from "./refusal.ts";
 
-/** What a shell takes as it stands. `=` is missing on purpose: `a=b` in front of a command is an assignment. */
+/** Words that need no quoting. `=` is excluded on purpose, because `a=b` before a command is an assignment. */
 const plainWord = /^[A-Za-z0-9_@%+:,./-]+$/;
 
-/**
- * One word for a POSIX shell, whatever it holds.
- * @throws Refusal for NUL (no argument can hold it) and lone surrogates (no UTF-8 for them).
- */
+/** Quotes a word for a POSIX shell. @throws Refusal for NUL or a lone surrogate, which no argument can contain */
 export function quote(word: string): string {
   if (word.includes("\0"))
     throw new Refusal("command-unsafe", `refusing to quote ${escapeControls(word)}: a shell word cannot hold NUL`);
@@ -15,13 +12,10 @@ export function quote(word: string): string {
   return plainWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/** What may be interpolated into `sh`; an array becomes several words. */
+/** A value that can be interpolated into `sh`. An array becomes several words. */
 export type ShellValue = string | number | readonly string[];
 
-/**
- * A piece of shell with every interpolated value quoted: sh`mv -- ${from} ${to}`.
- * @throws Refusal as `quote` does.
- */
+/** Quotes every interpolated value, as in sh`mv -- ${from} ${to}`. @throws Refusal as `quote` does */
 export function sh(parts: TemplateStringsArray, ...values: readonly ShellValue[]): string {
   return parts.reduce((text, part, i) => text + shellWords(values[i - 1] ?? []) + part);
 }
@@ -30,13 +24,13 @@ function shellWords(value: ShellValue): string {
   return typeof value === "object" ? value.map(quote).join(" ") : quote(String(value));
 }
 
-/** C0, DEL and C1; line and paragraph separators; what turns the direction of writing. */
+/** The C0, DEL and C1 control characters, line and paragraph separators, and bidirectional text controls. */
 const controls = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /**
- * Makes a host's text safe for a terminal: control characters become `\xNN`, bidi overrides `\uNNNN`. The start of an
- * engine's colour tag, which templates may contain, gets a space: an unknown tag crashes `pulumi`.
- * @param keepLayout keep newline and tab as they are
+ * Makes text from a host safe for a terminal: control characters become `\xNN`, and bidi overrides `\uNNNN`. `<{%` gets
+ * a space, because it starts a Pulumi color tag, may occur in templates, and an unknown tag crashes `pulumi`.
+ * @param keepLayout whether to leave newlines and tabs unescaped
  */
 export function escapeControls(text: string, keepLayout = false): string {
   return text.replaceAll("<{%", "<{ %").replace(controls, (c) => {
@@ -46,14 +40,14 @@ export function escapeControls(text: string, keepLayout = false): string {
   });
 }
 
-/** The first of them, and how many more there are: `a, b and 3 more`. */
+/** Lists the first items and counts the rest, e.g. `a, b and 3 more`. */
 export const truncatedList = (all: readonly string[], most: number): string =>
   all.length <= most ? all.join(", ") : `${all.slice(0, most).join(", ")} and ${all.length - most} more`;
 
-/** Longer lines are cut, so that a JSON document on one line does not fill the screen. */
+/** Longer lines are truncated, so that a JSON document on one line does not fill the screen. */
 const lineLimit = 400;
 
-/** The last `n` lines of a text, blank ones at its end left out; each cut to 400 characters. */
+/** Returns the last `n` lines, ignoring trailing blank lines. Each line is truncated to 400 characters. */
 export function lastLines(text: string, n: number): string[] {
   const lines = text.trimEnd().split(/\r?\n/);
   if (lines.length === 1 && lines[0] === "") return [];
@@ -62,9 +56,9 @@ export function lastLines(text: string, n: number): string[] {
     .map((l) => (l.length > lineLimit ? `${l.slice(0, lineLimit)}…` : l));
 }
 
-/** A RemoteError's message without the last lines of output that it quotes. */
+/** Removes the quoted command output from the message of a RemoteError. */
 export const withoutQuotedOutput = (message: string): string => message.replace(/; last lines:\n[^]*/, "");
 
-/** One of our own path patterns as a regular expression; `*` matches anything but a slash. */
+/** Converts one of this program's path patterns to a regular expression. `*` matches anything except a slash. */
 export const globExpression = (glob: string): RegExp =>
   new RegExp(`^${glob.replace(/[.+()|^$?{}[\]\\]/g, "\\$&").replaceAll("*", "[^/]*")}$`);

@@ -1,7 +1,7 @@
-/** Why something is refused: a code for each reason, and where the manual explains it. */
+/** Defines a code for each reason to refuse, and the place in the manual that explains it. */
 import type { ManualPlace } from "./own-command.ts";
 
-/** By the sections of `docs/refusals.md`. */
+/** The codes, grouped by their section in `docs/refusals.md`. */
 const codesBySection = {
   "Reaching the hosts": [
     "nobody-answers",
@@ -19,9 +19,9 @@ const codesBySection = {
     "node-ambiguous",
     "node-name-unlearnt",
     "clock-wrong",
-    // told by another refusal, in its words
+    // Facts are missing. Another refusal reports the cause.
     "unanswered",
-    // what a program on a host printed
+    // The output of a program on a host could not be parsed.
     "answer-not-understood",
   ],
   etcd: [
@@ -175,7 +175,7 @@ const codesBySection = {
     "inventory-line",
     "inventory-encrypted",
     "inventory-plugin",
-    // a line that is understood, and that a host cannot be taken out of
+    // The line was parsed, but the host cannot be removed from it.
     "inventory-line-fixed",
     "master-not-listed",
     "group-undeclared",
@@ -207,7 +207,7 @@ const codesBySection = {
     "file-unreadable",
     "file-changed",
     "encoding",
-    // lines that were taken out have no place any more
+    // Removed lines cannot be restored, because their former position no longer exists.
     "no-way-back",
     "assignment-not-plain",
     "last-initial-member",
@@ -237,7 +237,7 @@ const drillFailure = { page: "docs/drill.md", section: "It does not boot" } as c
 const refusedState = { page: "docs/state.md", section: "The state is refused" } as const;
 const anyRefusal = { page: "docs/refusals.md" } as const;
 
-/** A run, its configuration, and the commands. */
+/** Codes about the run itself, its configuration and the commands. */
 const placesOfOtherCodes = {
   settings: { page: "docs/configure.md" },
   usage: { page: "README.md" },

@@ -1,18 +1,17 @@
 import { manualLine } from "./own-command.ts";
 import { type RefusalCode, manualPlaceByCode } from "./refusal-codes.ts";
 
-/** What is known of a refusal besides its code and its text. */
 export interface RefusalFacts {
-  /** The host, member, pool or line that tells it from other refusals of the same code. */
+  /** The host, member, pool or line that distinguishes this refusal from others with the same code. */
   readonly about?: string;
-  /** Names that `openshift-masters:acknowledge` would need to let it pass. */
+  /** The risks that the user can add to `openshift-masters:acknowledge` to override the refusal. */
   readonly risks?: readonly string[];
   readonly cause?: unknown;
 }
 
 /**
- * Policy says no, and nothing was touched. The message is one sentence for the administrator: what was attempted,
- * where (host, file, line, key), what was seen, what to do.
+ * An error for an action that a safety rule forbids. Nothing was changed. The message is one sentence for the
+ * administrator: what was attempted, where (host, file, line, key), what was found, and what to do.
  */
 export class Refusal extends Error {
   override readonly name = "Refusal";
@@ -27,41 +26,40 @@ export class Refusal extends Error {
     this.risks = risks;
   }
 
-  /** Several reasons as one refusal, with the risks of all. */
+  /** Combines several refusals into one that has all of their messages and risks. */
   static ofAll(code: RefusalCode, reasons: readonly Refusal[], beginning = ""): Refusal {
     const risks = reasons.flatMap((reason) => reason.risks);
     return new Refusal(code, beginning + refusalTexts(reasons).join("; "), { risks });
   }
 
-  /** The same refusal with its place in front, a host or a file, which is a part of what it is about. */
+  /** Returns a copy with a location, such as a host or a file, prefixed to both the message and `about`. */
   at(place: string): Refusal {
     const about = this.about === "" ? place : `${place}: ${this.about}`;
     return new Refusal(this.code, `${place}: ${this.message}`, { about, risks: this.risks });
   }
 
-  /** Two refusals are the same by code and subject, whatever their words. */
+  /** Compares the code and the subject. The wording of the message does not matter. */
   isSameAs(other: Refusal): boolean {
     return this.code === other.code && this.about === other.about;
   }
 }
 
-/** A plan lacks facts because a host could not be asked. Preflight reports that host by a refusal of its own. */
+/** Thrown when a plan lacks facts because a host could not be queried. Preflight reports that host separately. */
 export class FactsUnavailable extends Refusal {
   constructor(text: string, facts?: RefusalFacts) {
     super("unanswered", text, facts);
   }
 }
 
-/** Where the manual explains a refusal: its last line on the screen. */
+/** Returns the link to the manual that is printed as the last line of a refusal. */
 export const manualLineOf = ({ code }: Refusal): string => manualLine(manualPlaceByCode[code]);
 
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 
-/** Each refusal once, in the order in which they come first. */
+/** Removes duplicate refusals, keeping the first of each. */
 export const dedupeRefusals = (refusals: readonly Refusal[]): Refusal[] =>
   refusals.filter((refusal, at) => !refusals.slice(0, at).some((earlier) => earlier.isSameAs(refusal)));
 
-/** What the work returns; undefined when it throws a Refusal. */
 export function undefinedIfRefused<T>(work: () => T): T | undefined {
   try {
     return work();
@@ -71,7 +69,7 @@ export function undefinedIfRefused<T>(work: () => T): T | undefined {
   }
 }
 
-/** Runs the work, and puts the place in front of a Refusal that it throws. */
+/** Runs `work`, and prefixes the location to any Refusal that it throws. */
 export function withRefusalContext<T>(place: string, work: () => T): T {
   try {
     return work();
@@ -81,14 +79,13 @@ export function withRefusalContext<T>(place: string, work: () => T): T {
   }
 }
 
-/** What an error says, whatever was thrown. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** Names that `openshift-masters:acknowledge` lacks, each once, in the order in which the refusals ask for them. */
+/** Returns the distinct risks that the user would have to acknowledge, in the order of the refusals. */
 export const missingRisks = (refusals: readonly Refusal[]): string[] => [
   ...new Set(refusals.flatMap(({ risks }) => risks)),
 ];
 
-/** The whole value, as it stands in `Pulumi.<stack>.yaml` below `config:`, with what is acknowledged there already. */
+/** Formats the line to paste under `config:` in `Pulumi.<stack>.yaml`, including the risks already acknowledged. */
 export const acknowledgeLine = (acknowledged: readonly string[], missing: readonly string[]): string =>
   `  openshift-masters:acknowledge: [${[...new Set([...acknowledged, ...missing])].join(", ")}]`;

@@ -1,4 +1,3 @@
-/** The checksum of a text or of bytes, as `sha256sum` prints it. */
 import { createHash } from "node:crypto";
 
 export const sha256Hex = (content: string | Uint8Array): string => createHash("sha256").update(content).digest("hex");

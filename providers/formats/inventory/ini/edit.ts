@@ -4,13 +4,13 @@ import { type GroupPlace, type HostDeclaration, type Inventory, refuseLine } fro
 import { patternsWithout } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
 
-/** A line that names the host, and the lines that stand there without it: none, or the rest of a range. */
+/** A line that lists the host, and the lines that replace it: none, or the remaining parts of a range. */
 export interface IniEdit {
   readonly line: IniLine;
   readonly rest: readonly string[];
 }
 
-/** Takes the lines of these names out; see `drop` of an `InventoryFile`. */
+/** Implements `InventoryFile.drop` for INI. */
 export function dropFromIni(
   lines: readonly IniLine[],
   names: ReadonlySet<string>,
@@ -33,13 +33,13 @@ export function dropFromIni(
   };
 }
 
-/** What leaves, in file order. */
+/** Returns an edit for each line that lists one of the names, in file order. */
 export const iniEditsOf = (lines: readonly IniLine[], names: ReadonlySet<string>): IniEdit[] =>
   lines
     .filter((line) => line.host?.names.some((name) => names.has(name)))
     .map((line) => ({ line, rest: iniLineWithout(line, names) }));
 
-/** The bodies that are left of a line. @throws Refusal for a range that cannot be split */
+/** Returns the lines that remain after the names are removed. @throws Refusal if a range cannot be split */
 function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
   const { host, body } = line;
   if (!host || host.names.every((name) => names.has(name))) return [];
@@ -55,7 +55,7 @@ function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
   );
 }
 
-/** The same line, with the same port, variables and comment, for another pattern. */
+/** Replaces the host pattern of a line, and keeps its port, variables and comment. */
 export function iniLineWithPattern(
   body: string,
   { start, end }: { start: number; end: number },
@@ -64,14 +64,13 @@ export function iniLineWithPattern(
   return body.slice(0, start) + pattern + body.slice(end);
 }
 
-/** The line of each group's first section, in file order. */
+/** Returns the line number of each group's first section header, in file order. */
 function firstHeaders(sections: readonly IniSection[]): Map<string, number> {
   const headers = new Map<string, number>();
   for (const { group, line } of sections) if (!headers.has(group)) headers.set(group, line);
   return headers;
 }
 
-/** The INI lines as an inventory. */
 export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
   const sections = [...new Set(lines.map((line) => line.section))].filter(({ line }) => line > 0);
   return {
@@ -91,7 +90,7 @@ export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
 const declarationsOf = ({ names, port, variables }: IniHost, group: string, line: number): HostDeclaration[] =>
   names.map((name) => ({ group, name, line, at: line, variables, port }));
 
-/** Moves a host's line, with the comments above it, to the front of its group. @throws Refusal naming the line */
+/** Moves a host's line and the comments above it to the front of its group. @throws Refusal as `iniLineWithout` */
 export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToFront): string {
   const groupLines = lines.filter((line) => line.host && line.section.group === owner);
   const first = groupLines[0];
@@ -113,7 +112,7 @@ export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToF
   );
 }
 
-/** The comments right above a host's line; those right below the header belong to the group. */
+/** Returns the comments directly above a host's line. Comments directly below the header belong to the group. */
 function commentsAbove(lines: readonly IniLine[], line: IniLine): IniLine[] {
   const end = line.number - 1;
   let start = end;

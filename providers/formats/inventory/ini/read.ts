@@ -3,30 +3,29 @@ import { type HostPattern, readHostPattern } from "../model/host-pattern.ts";
 import { type VariableValue, type Variables, refuseLine } from "../model/inventory.ts";
 import { type InventoryWord, splitHostLine } from "./tokens.ts";
 
-/** A section of an INI inventory; lines above the first header belong to group `ungrouped`. */
+/** A section of an INI inventory. Lines above the first header belong to the group `ungrouped`. */
 export interface IniSection {
   readonly group: string;
   readonly kind: "hosts" | "children" | "vars";
-  /** 1-based line of the header; 0 above the first. */
+  /** The 1-based line number of the header, or 0 for the lines above the first header. */
   readonly line: number;
-  /** 0-based among the sections of the same group and kind: a group may be written in several. */
+  /** The 0-based index among sections of the same group and kind. A group may be split over several sections. */
   readonly occurrence: number;
 }
 
-/** What a line of a hosts section declares. */
+/** The host or range that a line of a hosts section declares. */
 export interface IniHost extends HostPattern {
-  /** Values with the quotes of the line undone. */
+  /** The line's variables, with shell-style quotes removed. */
   readonly variables: Variables;
-  /** Place of the pattern in the line's body. */
+  /** The offsets of the pattern in the line. */
   readonly start: number;
   readonly end: number;
-  /** The pattern has quotes or escapes within, so its place does not hold it as it reads. */
+  /** Whether the pattern contains quotes or escapes, so that the text at these offsets differs from `pattern`. */
   readonly quoted: boolean;
 }
 
-/** A line of an INI inventory. */
 export interface IniLine {
-  /** 1-based. */
+  /** The 1-based line number. */
   readonly number: number;
   readonly body: string;
   readonly eol: string;
@@ -42,20 +41,17 @@ const GROUP = /^([^:\]\s]+)\s*(?:#.*)?$/;
 
 const KINDS: Record<string, IniSection["kind"]> = { hosts: "hosts", children: "children", vars: "vars" };
 
-/** Characters that Python's `splitlines` and `strip`, and so Ansible, treat differently from JavaScript. */
+/** Characters that Python's `splitlines` and `strip`, and therefore Ansible, treat differently from JavaScript. */
 const STRAY = /[\x0b-\x0d\x1c-\x1f\x85\u2028\u2029\ufeff]/;
 
-/**
- * Reads an INI inventory as Ansible's `ini` inventory plugin does.
- * @throws Refusal naming the first line that Ansible would not understand either, or that is encrypted.
- */
+/** Parses the text like Ansible's `ini` inventory plugin. @throws Refusal for an invalid or encrypted line */
 export function readIni(text: string): IniLine[] {
   const counts = new Map<string, number>();
   let section: IniSection = { group: "ungrouped", kind: "hosts", line: 0, occurrence: -1 };
   return splitLines(text).map(({ body, eol }, index) => {
     const number = index + 1;
     const content = body.trim();
-    // Ansible takes a byte order mark in front of a comment for a nameless host, which does no harm
+    // Ansible reads a byte order mark before a comment as a nameless host, which is harmless.
     if (index === 0 && /^\ufeff\s*(?:[#;]|$)/.test(body)) return { number, body, eol, section };
     if (index === 0 && body.startsWith("\ufeff"))
       refuseLine(
@@ -144,7 +140,7 @@ function readIniHost(body: string, line: number): IniHost {
   }
 }
 
-/** The variables behind the host name. */
+/** Parses the `key=value` words after the host name. */
 function readHostVariables(words: readonly InventoryWord[]): Variables {
   const variables = new Map<string, VariableValue>();
   for (let n = 1; n < words.length; n += 1) {

@@ -9,13 +9,13 @@ interface GroupInsertion extends Insertion {
   readonly group: string;
 }
 
-/** A line the section should have now, after the removal; `key` is undefined where only a gap is left. */
+/** A line that the section is expected to have after the removal. `key` is undefined for the removed line itself. */
 interface FormerLine {
   readonly key: string | undefined;
   readonly edit?: IniEdit;
 }
 
-/** Puts the host's lines back into an INI inventory; see `restoreNames`. */
+/** Implements `restoreNames` for INI. */
 export function restoreToIni(
   text: string,
   previous: string,
@@ -33,7 +33,7 @@ export function restoreToIni(
   return { text: joinLines(withInsertions(now, ordered)), restored: placesAfterInsertions(ordered) };
 }
 
-/** Adds a line without variables behind the group's last host. A group without hosts stays as it is. */
+/** Adds a line without variables after the group's last host. A group without hosts is not changed. */
 export function appendToIniGroup(text: string, group: string, name: string): string {
   const lines = readIni(text);
   const last = lines.findLast(({ host, section }) => host !== undefined && section.group === group);
@@ -61,7 +61,7 @@ function formerLines({ line }: IniEdit, edits: readonly IniEdit[], before: reado
   });
 }
 
-/** The rest of a cut range, in front of the host and behind it. */
+/** Returns the remaining parts of a split range: those before the host, and those after it. */
 function aroundGap({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] {
   const order = line.host?.names ?? [];
   const lines = rest.flatMap((body) => readIni(body));
@@ -94,7 +94,7 @@ function insertionOf(edit: IniEdit, former: readonly FormerLine[], now: readonly
   return { group, at: start + at, replaced: 0, lines: linesOfHost(edit) };
 }
 
-/** The host's own line: the former one, or what it is without the other hosts of its range. */
+/** Returns the host's former line. If that was a range, returns a line for only this host. */
 function linesOfHost({ line, rest }: IniEdit): TextLine[] {
   const { host, body, eol } = line;
   if (!host || rest.length === 0) return [line];
@@ -108,7 +108,7 @@ function inSectionOf({ section }: IniLine): (line: IniLine) => boolean {
   return ({ section: other }) => other.group === group && other.kind === kind && other.occurrence === occurrence;
 }
 
-/** A host keeps its place when its variables were changed in between. */
+/** A host line is identified by its pattern, because its variables may have changed in the meantime. */
 function keyOf({ host, body }: IniLine): string {
   return host ? `host ${host.pattern}` : `line ${body}`;
 }

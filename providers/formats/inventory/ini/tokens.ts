@@ -1,4 +1,4 @@
-/** A word of a host line, quotes and escapes undone, with its place in the line. */
+/** A word of a host line with its quotes and escapes removed, and its offsets in the line. */
 export interface InventoryWord {
   readonly value: string;
   readonly start: number;
@@ -6,17 +6,16 @@ export interface InventoryWord {
 }
 
 /**
- * Splits a host line as Ansible does, which is Python's `shlex.split(line, comments=True)`: a `#` outside quotes ends
- * the line even inside a word, a backslash is literal in single quotes and, in double quotes, before anything but
- * `"` and itself.
- * @throws SyntaxError for an open quote or a backslash at the end; the caller knows the line.
+ * Splits a host line as Ansible does, with Python's `shlex.split(line, comments=True)`. A `#` outside quotes starts a
+ * comment, even in a word. A backslash is literal in single quotes. In double quotes it escapes only `"` and itself.
+ * @throws SyntaxError for an unclosed quote or a trailing backslash; the caller adds the line number
  */
 export const splitHostLine = (body: string): InventoryWord[] => splitOrdinaryLine(body) ?? splitAnyLine(body);
 
-/** Plain characters, then perhaps one pair of quotes up to the word's end. */
+/** Matches ordinary characters, optionally followed by one quoted part that ends the word. */
 const WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
 
-/** A fast way for ordinary lines; undefined for any other. */
+/** The fast path for ordinary lines. Returns undefined for any other line. */
 function splitOrdinaryLine(body: string): InventoryWord[] | undefined {
   const words: InventoryWord[] = [];
   for (let start = 0; start < body.length; start += 1) {
@@ -70,7 +69,7 @@ function splitAnyLine(body: string): InventoryWord[] {
 
 const SPECIAL = /[ \t"'\\#]/g;
 
-/** The index behind a run of characters without special meaning. */
+/** Returns the index of the next character that has a special meaning, or the length of the line. */
 function plainRun(body: string, from: number): number {
   SPECIAL.lastIndex = from;
   return SPECIAL.exec(body)?.index ?? body.length;

@@ -1,23 +1,22 @@
-/** What an edit of an inventory changes for Ansible. Messages hold no values: any may be a secret. */
+/** Compares an inventory before and after an edit. Messages never contain values, because any value may be secret. */
 import { truncatedList } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { VariableValue, Variables } from "./inventory.ts";
 import type { ResolvedGroup, ResolvedHost, ResolvedInventory } from "./resolve.ts";
 
-/** What may change. */
+/** The differences that an edit is allowed to make. */
 export interface IntendedChange {
-  /** The names that leave. */
+  /** The names that are removed. */
   readonly leaving: ReadonlySet<string>;
-  /** The names that move to the front of a group; their order is not compared. */
+  /** The names that move to the front of a group. Their order is not compared. */
   readonly moved?: ReadonlySet<string>;
-  /** The names that leave some of their groups; they are not compared. */
+  /** The names that leave only some of their groups. They are not compared. */
   readonly partly?: ReadonlySet<string>;
 }
 
 /**
- * The leaving hosts are gone, and nothing else is different: every other host has its groups and variables, every group
- * its variables, parents and order.
- * @throws Refusal naming the first difference
+ * Verifies that the leaving hosts are gone and nothing else has changed: not the groups and variables of other hosts,
+ * nor the variables, parents and host order of groups. @throws Refusal describing the first difference
  */
 export function proveEdit(before: ResolvedInventory, after: ResolvedInventory, intended: IntendedChange): void {
   const difference = inventoryDifference(before, after, intended);
@@ -28,7 +27,7 @@ export function proveEdit(before: ResolvedInventory, after: ResolvedInventory, i
     );
 }
 
-/** The first difference that was not intended, in words. */
+/** Describes the first unintended difference, or returns undefined if there is none. */
 export function inventoryDifference(
   before: ResolvedInventory,
   after: ResolvedInventory,
@@ -55,7 +54,7 @@ export function inventoryDifference(
   return undefined;
 }
 
-/** @param compared inherited variables that were compared and found equal: most hosts share theirs */
+/** @param compared caches inherited variables that were found equal, because most hosts share the same objects */
 function hostDifference(
   before: ResolvedHost,
   after: ResolvedHost,
@@ -89,7 +88,7 @@ function groupDifference(
 const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((each, at) => each === b[at]);
 
-/** A key that has not the same value in both. */
+/** Finds a key whose value differs between the two sets of variables. */
 export function differentKey(before: Variables, after: Variables): string | undefined {
   if (before === after) return undefined;
   const gone = [...after.keys()].find((key) => !before.has(key));
@@ -98,6 +97,6 @@ export function differentKey(before: Variables, after: Variables): string | unde
   return undefined;
 }
 
-/** The mappings below them count too, so that it holds for either `hash_behaviour` of Ansible. */
+/** Also compares overridden mappings, so that the result is valid for both values of Ansible's `hash_behaviour`. */
 const isSameValue = (a: VariableValue | undefined, b: VariableValue | undefined): boolean =>
   a === b || (a !== undefined && a.text === b?.text && a.form === b.form && isSameValue(a.over, b.over));

@@ -1,20 +1,19 @@
-/** Makes a host the first of a group, which openshift-ansible takes for the holder of a certificate authority. */
+/** Moves a host to the front of a group. openshift-ansible assumes that the first host holds the CA. */
 import type { HostIdentity } from "../../addresses.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { namesOfHost } from "./host-names.ts";
 import type { Inventory } from "./inventory.ts";
 import type { ResolvedInventory } from "./resolve.ts";
 
-/** A host that is to come to the front. */
 export interface MoveToFront {
-  /** The group whose own lines give the first host: itself, or the child that comes first. */
+  /** The group whose lines list the first host: the target group itself, or its first child group that has hosts. */
   readonly owner: string;
   readonly name: string;
 }
 
 /**
- * Undefined when the host is first already, or not in the group at all.
- * @throws Refusal when the group gets its first host from a child that the host is not in
+ * Returns undefined if the host is already first, or is not in the group.
+ * @throws Refusal if the group's first host comes from a child group that does not contain this host
  */
 export function findMoveToFront(
   inventory: Pick<Inventory, "hosts">,
@@ -39,7 +38,7 @@ export function findMoveToFront(
   );
 }
 
-/** The group, its children, their children: in the order in which Ansible asks them for hosts. */
+/** Returns the group and its descendants breadth-first, which is the order in which Ansible collects their hosts. */
 export function groupWithDescendants(resolved: ResolvedInventory, group: string): string[] {
   const order = new Set([group]);
   for (const each of order) for (const child of resolved.groups.get(each)?.children ?? []) order.add(child);

@@ -1,4 +1,3 @@
-/** Under which names an inventory lists a host of the cluster. */
 import { type HostIdentity, addressMatcher, canonicalAddress } from "../../addresses.ts";
 import { groupBy } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
@@ -6,11 +5,10 @@ import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
 import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
 
 /**
- * The names under which the inventory lists the host: its own name or address, or an alias whose `ansible_host` (on
- * whatever line, of a group, or in `host_vars`) is one of them; a template (`{{ … }}`) is none. Ansible keeps one
- * host per name, so its lines are all of this name.
- * @throws Refusal when two names share the address but not the port, or one place (a range, a group) gives it to
- *   several: they are several machines behind one address.
+ * Returns the names under which the inventory lists the host: its name or address, and every alias whose `ansible_host`
+ * (from a host line, a group or `host_vars`) is one of these. Templates (`{{ … }}`) never match.
+ * @throws Refusal if two aliases have the same address but different ports, or get it from the same range or group,
+ * because they are then different machines behind one address
  */
 export function namesOfHost(
   inventory: Pick<Inventory, "hosts">,
@@ -54,15 +52,15 @@ export function namesOfHost(
 interface ListedHost {
   readonly name: string;
   readonly each: ResolvedHost;
-  /** Its place among the inventory's hosts. */
+  /** The host's index among all hosts of the inventory. */
   readonly at: number;
 }
 
-// an inventory is gone through once, however many hosts are looked up in it
+// These indexes are built once per inventory, no matter how many hosts are looked up.
 const hostsByWord = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
 const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, readonly HostDeclaration[]>>();
 
-/** The hosts whose name or `ansible_host` is one of this host's, in the inventory's order. */
+/** Returns the inventory's hosts whose name or `ansible_host` matches this host, in inventory order. */
 function hostsCalledLike(resolved: ResolvedInventory, host: HostIdentity): ListedHost[] {
   const index =
     hostsByWord.get(resolved) ??
@@ -78,22 +76,22 @@ function hostsCalledLike(resolved: ResolvedInventory, host: HostIdentity): Liste
   return [...new Set(matches.map(({ listed }) => listed))].sort((a, b) => a.at - b.at);
 }
 
-/** The places that declare a name, in their order. */
+/** Returns all declarations of a name, in inventory order. */
 export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: string): readonly HostDeclaration[] {
   const index = declarationsByName.get(hosts) ?? groupBy(hosts, (entry) => entry.name);
   declarationsByName.set(hosts, index);
   return index.get(name) ?? [];
 }
 
-/** Whether an address is that of one of these hosts. */
+/** Returns a test for whether an address belongs to any of the hosts. */
 export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: string) => boolean) =>
   addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
 
-/** Empty where they have none. */
+/** Returns "" if neither `ansible_host` nor `ansible_ssh_host` is set. */
 export const ansibleHostIn = (variables: Variables): string =>
   pythonString((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
 
-/** Names whose `ansible_host` is a template or encrypted, which only Ansible can resolve. */
+/** Returns the names whose `ansible_host` is a template or encrypted, so that only Ansible can resolve it. */
 export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
   [...hosts].flatMap(([name, host]) =>
     addressTexts(host).some((address) => /\{[{%]|^!vault/.test(address)) ? [name] : [],
@@ -105,7 +103,7 @@ const addressTexts = (host: ResolvedHost): string[] =>
 const variableText = (host: ResolvedHost, key: string, formerly: string): string | undefined =>
   (variableOf(host, key) ?? variableOf(host, formerly))?.text;
 
-/** Ansible reads a value as a Python literal: `"'10.0.0.1'"` still has a pair of quotes after the shell-like split. */
+/** Strips Python quotes. Ansible reads values as Python literals, so `"'10.0.0.1'"` has two layers of quotes. */
 export function pythonString(text: string): string {
   return /^\s*(["'])(.*)\1\s*(?:#.*)?$/.exec(text)?.[2] ?? text;
 }

@@ -1,21 +1,20 @@
-/** A host's word as Ansible's `parse_address` takes it apart. */
+/** Parses a host entry of an inventory in the same way as Ansible's `parse_address`. */
 import { expandPattern } from "./ranges.ts";
 
-/** A host's name or range, without port and brackets. */
+/** A host name or range. `pattern` excludes the port and the brackets around an IPv6 address. */
 export interface HostPattern {
   readonly pattern: string;
-  /** A port behind the name: `host:2222`. */
+  /** The port that follows the name, as in `host:2222`. */
   readonly port: string | undefined;
-  /** Where the pattern begins in the word. */
+  /** The offset of the pattern in the word. */
   readonly at: number;
-  /** The hosts it stands for, in Ansible's order. */
+  /** The host names that the pattern expands to, in Ansible's order. */
   readonly names: readonly string[];
 }
 
 /**
- * Takes the port off: `host:22`, `m[1:3]:22`, `[fd00::1]:22`. What is no host name or address keeps it, as with
- * Ansible.
- * @throws RangeError for a range that cannot be understood
+ * Splits off the port of `host:22`, `m[1:3]:22` or `[fd00::1]:22`. As in Ansible, the port is not split off if the rest
+ * is not a valid host name or address. @throws RangeError for an invalid range
  */
 export function readHostPattern(word: string): HostPattern {
   if (!/[:[\]]/.test(word)) return { pattern: word, port: undefined, at: 0, names: [word] };
@@ -36,7 +35,7 @@ function withoutPort(word: string): Omit<HostPattern, "names"> {
     : { pattern: word, port: undefined, at: 0 };
 }
 
-/** An IPv4 or IPv6 address or a host name, ranges allowed in each. */
+/** Checks for an IPv4 address, an IPv6 address or a host name. Each may contain ranges. */
 function isAddressPattern(text: string): boolean {
   const decimal = text.replace(/\[\d+:\d+(?::\d+)?\]/g, "0");
   const hex = text.replace(/\[[0-9a-f]+:[0-9a-f]+(?::\d+)?\]/gi, "0");

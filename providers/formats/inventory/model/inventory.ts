@@ -1,36 +1,35 @@
-/** What one inventory file declares, in whichever form it is written. */
+/** The declarations of one inventory file, independent of its format. */
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 
-/** A line that names a host in a group: `{ group: "masters", line: 12 }` (1-based). */
+/** The position of a host in a group, e.g. `{ group: "masters", line: 12 }` (1-based). */
 export interface GroupPlace {
   readonly group: string;
   readonly line: number;
 }
 
-/** How an inventory is written. */
 export type InventoryForm = "ini" | "yaml";
 
-/** A value as the file spells it: within one form, equal texts are equal values to every version of Ansible. */
+/** A value as it is written. Within one format, equal texts mean equal values in every version of Ansible. */
 export interface VariableValue {
   readonly form: InventoryForm;
-  /** INI: the text behind `=`, without a host line's quotes. YAML: the value as one line of flow. */
+  /** For INI, the text after `=` without a host line's quotes. For YAML, the value as one line in flow style. */
   readonly text: string;
-  /** The mapping that this one replaces, or is merged with where `hash_behaviour` is `merge`. */
+  /** The mapping that this value overrides, or is merged with if Ansible's `hash_behaviour` is `merge`. */
   readonly over?: VariableValue;
 }
 
 export type Variables = ReadonlyMap<string, VariableValue>;
 
-/** What `group_vars` and `host_vars` beside an inventory say of addresses and log-ins. */
+/** The address and login variables from the `group_vars` and `host_vars` folders next to an inventory. */
 export interface VarsFiles {
-  /** Of these files and the inventory's own. */
+  /** A hash of these files and of the inventory's own files. */
   readonly digest: string;
   readonly groups: ReadonlyMap<string, Variables>;
   readonly hosts: ReadonlyMap<string, Variables>;
-  /** What `ansible-inventory` says of each host; empty without an answer, absent until it is asked. */
+  /** Each host's variables from `ansible-inventory`. Empty if that gave no result, and undefined until it is run. */
   readonly byAnsible?: ReadonlyMap<string, Variables>;
-  /** Files whose variables are unknown, each with the reason. */
+  /** The files whose variables could not be read, each with the reason. */
   readonly unread: readonly string[];
   /** The lines of each file that set a variable a second time. */
   readonly repeated: readonly { readonly path: string; readonly lines: readonly number[] }[];
@@ -44,17 +43,17 @@ export const noVarsFiles: VarsFiles = {
   repeated: [],
 };
 
-/** A place where a host is declared in a group. */
+/** One occurrence of a host in a group. */
 export interface HostDeclaration {
   readonly group: string;
   readonly name: string;
   readonly line: number;
-  /** Its place in the order in which Ansible reads, as in `known`. */
+  /** The position in Ansible's reading order, comparable with the values of `Inventory.known`. */
   readonly at: number;
   readonly variables: Variables;
-  /** A port behind the name: `host:2222`. */
+  /** The port that follows the name, as in `host:2222`. */
   readonly port: string | undefined;
-  /** Path, where the inventory has several files. */
+  /** The path of the file. It is set only if the inventory has several files. */
   readonly file?: string;
 }
 
@@ -65,22 +64,22 @@ export interface GroupChild {
   readonly at: number;
 }
 
-/** An inventory file as both forms give it, in the order in which Ansible takes it in. */
+/** The contents of an INI or YAML inventory file, in the order in which Ansible reads them. */
 export interface Inventory {
   readonly hosts: readonly HostDeclaration[];
-  /** When a `[g]` or `[g:children]` header, or a YAML key, declares each group. */
+  /** The reading position at which a `[g]` or `[g:children]` header, or a YAML key, declares each group. */
   readonly declared: ReadonlyMap<string, number>;
-  /** When each group becomes known, a `[g:vars]` header included. */
+  /** The reading position at which each group first appears, counting `[g:vars]` headers too. */
   readonly known: ReadonlyMap<string, number>;
   readonly children: readonly GroupChild[];
   readonly variables: readonly { readonly group: string; readonly key: string; readonly value: VariableValue }[];
-  /** Groups that have a `[g:vars]` section, with the line. */
+  /** The groups that have a `[g:vars]` section, with the header's line number. */
   readonly varsOf: readonly { readonly group: string; readonly line: number }[];
-  /** Lines of YAML that set a variable, or a key within one, a second time. */
+  /** The YAML lines that set a variable, or a key within a variable, a second time. */
   readonly repeated?: readonly number[];
 }
 
-/** As Ansible decides: YAML if the name allows it (`.yml`, `.yaml`, `.json`, no ending) and the content looks so. */
+/** Like Ansible, picks YAML if the extension (`.yml`, `.yaml`, `.json` or none) and the content both fit. */
 export function inventoryForm({ path, text }: { readonly path: string; readonly text: string }): InventoryForm {
   const isNamedYaml = /\.(?:ya?ml|json)$/.test(path);
   if (!isNamedYaml && /\.[^./]*$/.test(path)) return "ini";
@@ -89,7 +88,7 @@ export function inventoryForm({ path, text }: { readonly path: string; readonly 
   return /^(?:---(?:\s|$)|\{|(?:"[^"]*"|'[^']*'|[^\s"'[\]{}=#:]+)\s*:(?:\s|$))/.test(first) ? "yaml" : "ini";
 }
 
-/** The first line that is neither blank nor a comment, trimmed. */
+/** Returns the first line that is neither blank nor a comment, trimmed. */
 export function firstContentLine(text: string): string {
   for (let at = 0; at < text.length;) {
     const end = text.indexOf("\n", at);
@@ -104,9 +103,9 @@ export function firstContentLine(text: string): string {
   return "";
 }
 
-/** A line of an inventory that cannot be understood, or not edited. */
+/** A refusal about an inventory line that cannot be parsed or edited. */
 export class LineRefusal extends Refusal {
-  /** 1-based. */
+  /** The 1-based line number. */
   readonly line: number;
   constructor(code: RefusalCode, line: number, text: string) {
     super(code, text, { about: `line ${line}` });
@@ -114,7 +113,7 @@ export class LineRefusal extends Refusal {
   }
 }
 
-/** @throws LineRefusal always, naming the line and what to do about it; what else stands there may be a password. */
+/** Throws a LineRefusal with the line number and a fix. The line is not quoted, as it may contain a password. */
 export function refuseLine(code: RefusalCode, line: number, why: string, remedy = "mend it, then try again"): never {
   throw new LineRefusal(code, line, `inventory line ${line} ${why}; ${remedy}`);
 }

@@ -1,4 +1,4 @@
-/** A host leaves only `[etcd]`, or every group but those of the roles that it keeps. */
+/** Verifies partial removals, in which a host leaves only `[etcd]`, or stays only in the groups of some roles. */
 import { Refusal } from "../../text/refusal.ts";
 import { differentKey } from "./compare.ts";
 import { groupWithDescendants } from "./first.ts";
@@ -14,22 +14,19 @@ interface ReadInventory {
 /** Groups that give a host another role in openshift-ansible. */
 const otherRoles = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
 
-/** The groups whose lines say no more than that a host is in `[etcd]`. */
+/** Returns `[etcd]` and those of its descendant groups that give a host no other role. */
 export function groupsOfEtcdAlone(resolved: ResolvedInventory): Set<string> {
   const shared = new Set(otherRoles.flatMap((group) => groupWithDescendants(resolved, group)));
   return new Set(groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !shared.has(group)));
 }
 
-/** The groups besides that have lines of this name. */
+/** Returns the groups that list this name, other than those of `groupsOfEtcdAlone`. */
 export const groupsBesideEtcd = ({ inventory, resolved }: ReadInventory, name: string): string[] => {
   const own = groupsOfEtcdAlone(resolved);
   return declarationsOfName(inventory, name).flatMap(({ group }) => (own.has(group) ? [] : [group]));
 };
 
-/**
- * The name is out of `[etcd]`, and has its other groups and its own variables as before.
- * @throws Refusal that says what to write apart
- */
+/** Verifies that the name left `[etcd]` but kept its other groups and its own variables. @throws Refusal if not */
 export function proveLeftEtcd(before: ReadInventory, after: ResolvedInventory, name: string): void {
   const [was, now] = [before.resolved.hosts.get(name), after.hosts.get(name)];
   const refuse = (why: string): never => {
@@ -54,10 +51,10 @@ export function proveLeftEtcd(before: ReadInventory, after: ResolvedInventory, n
 /** The group of a role that a retired master or node can keep. */
 export type KeptGroup = "etcd" | "lb";
 
-/** `[etcd] and [lb]` */
+/** Returns e.g. `[etcd] and [lb]`. */
 export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
 
-/** The groups whose lines a host keeps: these, those below them, and those that it is in by that anyway. */
+/** Returns the groups in which a host's lines are kept: the given groups, their descendants and their ancestors. */
 export function groupsKeptWith(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
   const above = new Set<string>(kept);
   for (const group of above) for (const parent of resolved.groups.get(group)?.parents ?? []) above.add(parent);
@@ -65,23 +62,20 @@ export function groupsKeptWith(resolved: ResolvedInventory, kept: readonly KeptG
   return new Set(kept.length === 0 ? [] : ["ungrouped", ...above, ...below]);
 }
 
-/** Whether a variable of the host's own lines matters to the role. */
+/** For each role, a test for whether the role needs a variable that is set on the host's own lines. */
 const isNeededBy: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
   etcd: (key) => !/^(?:openshift_node_|openshift_kubelet_|openshift_schedulable$|glusterfs_)/.test(key),
   lb: (key) => /^(?:ansible_|(?:r_)?openshift_loadbalancer_|openshift_(?:public_)?(?:ip|hostname)$)/.test(key),
 };
 
-/** Its own variables for these roles, and how its groups have Ansible log in to it. */
+/** Returns the host's own variables that these roles need, and the `ansible_*` variables that it inherits. */
 const neededVariables = ({ own, inherited }: ResolvedHost, kept: readonly KeptGroup[]): Variables =>
   new Map([
     ...[...inherited].filter(([key]) => key.startsWith("ansible_")),
     ...[...own].filter(([key]) => kept.some((group) => isNeededBy[group](key))),
   ]);
 
-/**
- * The name is in these groups as before, with what it needs there, and has no other role.
- * @throws Refusal that says what to write apart
- */
+/** Verifies that the name kept these groups and the variables they need, and no other role. @throws Refusal if not */
 export function verifyKeptGroups(
   before: ResolvedInventory,
   after: ResolvedInventory,

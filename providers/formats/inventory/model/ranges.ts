@@ -1,9 +1,9 @@
-/** Python's `string.ascii_letters`: the order in which Ansible counts letters. */
+/** Python's `string.ascii_letters`, which is the order in which Ansible expands a range of letters. */
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-/** More hosts than any OpenShift 3.11 cluster has; a typing error, not a range. */
+/** No OpenShift 3.11 cluster has this many hosts, so a larger range must be a typo. */
 const TOO_MANY = 10_000;
 
-/** The first range of a host pattern: `m[01:09:2].example.com` → `m`, `01 03 05 07 09`, `.example.com`. */
+/** The first range of a pattern. `m[01:05:2].example.com` has head `m`, values `01 03 05` and tail `.example.com`. */
 interface Range {
   readonly head: string;
   readonly values: readonly string[];
@@ -11,10 +11,7 @@ interface Range {
   readonly tail: string;
 }
 
-/**
- * The host names a pattern stands for, in Ansible's order. Source: ansible, `expand_hostname_range`.
- * @throws RangeError saying what is wrong with the range; the caller knows the line.
- */
+/** Expands a pattern into host names, like Ansible's `expand_hostname_range`. @throws RangeError if it is invalid */
 export function expandPattern(pattern: string): string[] {
   const range = firstRange(pattern);
   if (!range) return [pattern];
@@ -23,10 +20,7 @@ export function expandPattern(pattern: string): string[] {
   return range.values.flatMap((value) => tails.map((tail) => range.head + value + tail));
 }
 
-/**
- * The fewest patterns, in order, that stand for the hosts of `pattern` except those that are `gone`; a range is only
- * cut, never rebuilt: `m[1:4]` without m2 is `m1`, `m[3:4]`.
- */
+/** Removes hosts from a pattern by splitting its ranges as little as possible: `m[1:4]` minus m2 is `m1`, `m[3:4]`. */
 export function patternsWithout(pattern: string, gone: (name: string) => boolean): string[] {
   return cutPattern("", pattern, gone);
 }
@@ -45,7 +39,7 @@ function cutPattern(before: string, pattern: string, gone: (name: string) => boo
   });
 }
 
-/** Groups consecutive values that stay; each value that is cut is a group of its own. */
+/** Groups consecutive values that are kept. Each value that is affected by the removal forms its own group. */
 function runsOf(values: readonly string[], isCut: (value: string) => boolean): string[][] {
   const runs: string[][] = [];
   let open = false;

@@ -1,7 +1,7 @@
 /**
- * What an inventory means to Ansible: every host with all its groups and its merged variables. Variables: `all`, then
- * the other groups by depth, `ansible_group_priority` and name, then their `group_vars` in that order, then the host's
- * own, then its `host_vars`; the last wins.
+ * Resolves each host's groups and variables as Ansible does. Variables are applied in this order, and the last wins:
+ * `all`; the other groups by depth, `ansible_group_priority` and name; their `group_vars` in the same order; the host's
+ * own variables; its `host_vars`.
  */
 import { Refusal } from "../../text/refusal.ts";
 import {
@@ -14,7 +14,7 @@ import {
 } from "./inventory.ts";
 
 export interface ResolvedGroup {
-  /** Its own in file order, then those of its children. */
+  /** The group's own hosts in file order, followed by those of its children. */
   readonly hosts: readonly string[];
   readonly children: readonly string[];
   readonly parents: readonly string[];
@@ -23,13 +23,13 @@ export interface ResolvedGroup {
 }
 
 export interface ResolvedHost {
-  /** Sorted, `all` included. */
+  /** The host's groups, sorted and including `all`. */
   readonly groups: readonly string[];
-  /** Set on its own lines. */
+  /** The variables set on the host's own lines. */
   readonly own: Variables;
-  /** Merged from its groups; the same object for hosts of the same groups. */
+  /** The merged variables of the host's groups. Hosts with the same groups share one object. */
   readonly inherited: Variables;
-  /** What Ansible itself says of it, or else its `host_vars`. */
+  /** The variables that `ansible-inventory` reports for the host, or else those from its `host_vars`. */
   readonly beside: Variables;
 }
 
@@ -42,9 +42,8 @@ export const variableOf = ({ beside, own, inherited }: ResolvedHost, key: string
   beside.get(key) ?? own.get(key) ?? inherited.get(key);
 
 /**
- * What several files, in the order in which Ansible reads them, mean together.
- * @throws Refusal naming the line of a child or `:vars` section whose group is nowhere declared, or of a cycle, and a
- *   group whose priority is no number.
+ * Resolves files that are given in Ansible's reading order.
+ * @throws Refusal for an undeclared group, a cycle of groups, or a group priority that is not a number
  */
 export function resolveInventory(files: readonly Inventory[], beside: VarsFiles = noVarsFiles): ResolvedInventory {
   const graph = graphOf(files);
@@ -73,12 +72,12 @@ export function resolveInventory(files: readonly Inventory[], beside: VarsFiles 
 
 const NONE: Variables = new Map();
 
-/** Parents and children of every group, in Ansible's order, and how far below `all` each is at most. */
+/** The parents and children of every group, in Ansible's order. `depth` is the longest distance from `all`. */
 interface GroupGraph {
   readonly parents: ReadonlyMap<string, readonly string[]>;
   readonly children: ReadonlyMap<string, readonly string[]>;
   readonly depth: ReadonlyMap<string, number>;
-  /** Each group with all its ancestors. */
+  /** Maps each group to itself and all its ancestors. */
   readonly above: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
@@ -124,7 +123,7 @@ function refuseUndeclared({ declared }: Inventory, earlier: GroupGraph["parents"
   );
 }
 
-/** A child that is named before its group is known joins its parent when it is declared. */
+/** If a child group is listed before it is declared, Ansible attaches it to its parent only at the declaration. */
 function inOrder({ children, known, declared }: Inventory, earlier: GroupGraph["parents"]): GroupChild[] {
   const when = ({ child, at }: GroupChild): number =>
     earlier.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
@@ -171,7 +170,7 @@ interface OwnVariables {
   readonly groups: ReadonlyMap<string, Map<string, VariableValue>>;
 }
 
-/** Variables set directly on hosts and groups. A host's line sets a group's, if a group of that name is known. */
+/** Collects the variables set directly on hosts and groups. A host line with a known group's name sets the group's. */
 function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): OwnVariables {
   const hosts = new Map<string, Variables>();
   const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));
@@ -190,7 +189,7 @@ function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): O
   return { hosts, groups };
 }
 
-/** Nothing is copied for a host with variables on one line only, as most are. */
+/** Avoids a copy in the common case that a host has variables on only one line. */
 function mergeVariables(before: Variables, after: Variables): Variables {
   if (before.size === 0) return after;
   if (after.size === 0) return before;
@@ -205,7 +204,7 @@ function setVariable(variables: Map<string, VariableValue> | undefined, key: str
 }
 
 const isMapping = ({ text }: VariableValue): boolean => /^\s*\{/.test(text);
-/** The port of the line that names a host first. */
+/** The port in `host:port` is used only from the first line that lists the host. */
 const portOnly = (port: string): Variables => new Map([["ansible_port", { form: "ini", text: port }]]);
 
 interface DirectMembers {
@@ -213,7 +212,7 @@ interface DirectMembers {
   readonly ofGroup: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Who is declared in which group; a host that is in a group is not in `ungrouped`. */
+/** Collects the direct members of each group. A host that is in any other group is not in `ungrouped`. */
 function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): DirectMembers {
   const ofHost = new Map<string, string[]>();
   for (const { name, group } of files.flatMap(({ hosts }) => hosts)) {

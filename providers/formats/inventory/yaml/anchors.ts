@@ -1,4 +1,4 @@
-/** An anchor on a leaving host's lines that other lines use moves to the first of those, with its content. */
+/** If other lines use an anchor of a leaving host, the anchor and its content are moved to the first of them. */
 import { type Alias, type Node, isAlias, isCollection, visit } from "yaml";
 import { refuseLine } from "../model/inventory.ts";
 import { type HostPair, type YamlInventory, nodesOfPair } from "./read.ts";
@@ -10,10 +10,7 @@ export const anchorsOfPair = ({ written }: HostPair): AnchoredNode[] =>
   );
 type AnchoredNode = Node & { anchor: string };
 
-/**
- * What has to change elsewhere so that the pair can go; nothing when no line that stays uses its anchors.
- * @throws Refusal when the anchor cannot be moved
- */
+/** Returns the edits that move the pair's anchors if remaining lines use them. @throws Refusal if that fails */
 export function handOnAnchors(file: YamlInventory, pair: HostPair, leaving: readonly HostPair[]): Splice[] {
   const anchors = anchorsOfPair(pair);
   const needs =
@@ -30,7 +27,7 @@ export function handOnAnchors(file: YamlInventory, pair: HostPair, leaving: read
   return moveAnchor(file, pair, node, first);
 }
 
-/** In the order of the file. */
+/** Returns the aliases of these anchors that are outside the leaving pairs, in file order. */
 function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly HostPair[]): Alias[] {
   const going = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
   const aliases: Alias[] = [];
@@ -73,7 +70,7 @@ function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode,
   ];
 }
 
-/** Changes a line's indentation; undefined if it has too little to lose. */
+/** Changes a line's indentation. Returns undefined if the line is not indented enough for that. */
 function shiftIndent(line: string, by: number): string | undefined {
   if (line.trim() === "") return line;
   if (by >= 0) return " ".repeat(by) + line;

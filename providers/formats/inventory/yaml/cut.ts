@@ -1,4 +1,4 @@
-/** Which bytes of a YAML inventory a host's pair takes, in block and in flow, and what stands there without it. */
+/** Removes a host's key-value pair from a YAML inventory, in block style or flow style. */
 import { isScalar } from "yaml";
 import { type GroupPlace, refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
@@ -6,7 +6,7 @@ import { anchorsOfPair, handOnAnchors } from "./anchors.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
-/** Takes the pairs of these names out of a YAML inventory; see `drop` of an `InventoryFile`. */
+/** Implements `InventoryFile.drop` for YAML. */
 export function dropFromYaml(
   file: YamlInventory,
   names: ReadonlySet<string>,
@@ -16,7 +16,7 @@ export function dropFromYaml(
     (pair) => groups?.has(pair.group) !== false && pair.names.some((name) => names.has(name)),
   );
   const dropped = leaving.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
-  // Through an alias one pair is in several groups, but it is written, and taken out, once.
+  // An alias can put one pair into several groups. The pair is written only once, so it is removed only once.
   const byPlace = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];
   const whole = leaving.filter((pair) => pair.names.every((name) => names.has(name)));
   const splices = byPlace.flatMap((pair) => cutPair(file, pair, names, whole));
@@ -24,8 +24,8 @@ export function dropFromYaml(
 }
 
 /**
- * The pair without the hosts that leave: nothing, or the rest of its range with its variables repeated.
- * @throws Refusal when it cannot be taken out without changing what is not the host's
+ * Returns the edits that remove the names from a pair. The remaining parts of a range each get the pair's variables.
+ * @throws Refusal if the edit would change anything that does not belong to the host
  */
 export function cutPair(
   file: YamlInventory,
@@ -57,7 +57,7 @@ export function cutPair(
   return [{ from: place.from, to: place.to, text: joinPairs(text, place, rest.map(as)) }];
 }
 
-/** Cuts from `hosts: m[1:3]`, which has no mapping; the rest becomes a mapping if it needs several patterns. */
+/** Handles `hosts: m[1:3]`, which has no mapping. The remainder becomes a mapping if it needs several patterns. */
 function cutOnlyHost({ pattern, start, lastContent, line }: HostPair, names: ReadonlySet<string>): Splice {
   if (lastContent === start)
     return refuseLine(
@@ -73,7 +73,7 @@ function cutOnlyHost({ pattern, start, lastContent, line }: HostPair, names: Rea
   return { from: start, to: lastContent, text };
 }
 
-/** Where a pair stands: whole lines in block, else from its key to the end of its value. */
+/** The offsets of a pair: its whole lines in block style, or from its key to the end of its value in flow style. */
 export interface PairPlace {
   readonly from: number;
   readonly to: number;
@@ -95,7 +95,7 @@ export function placeOfPair({ text }: YamlInventory, { written, start, lastConte
   return { from, to: lineEnd(text, lastContent), flow: false };
 }
 
-/** The pair's text with another pattern in the place of its own. */
+/** Returns the pair's text with its host pattern replaced. */
 export const pairWithPattern = (
   text: string,
   { from, to }: PairPlace,
@@ -103,14 +103,14 @@ export const pairWithPattern = (
   other: string,
 ): string => text.slice(from, patternAt) + other + text.slice(patternAt + pattern.length, to);
 
-/** Pairs one behind the other, as the place has them. */
+/** Joins pairs with commas in flow style, and with line endings in block style. */
 export function joinPairs(text: string, { flow }: PairPlace, pairs: readonly string[]): string {
   if (flow) return pairs.join(", ");
   const eol = eolOfText(text);
   return pairs.map((each, at) => (at < pairs.length - 1 && !each.endsWith("\n") ? each + eol : each)).join("");
 }
 
-/** In flow the comma goes too: the one behind it, or that in front of the last; lines of its own go whole. */
+/** In flow style, also removes the following comma (the preceding one for the last pair) and any emptied line. */
 export function removePair(text: string, { from, to, flow }: PairPlace): Splice[] {
   if (!flow) return [{ from, to, text: "" }];
   const behind = /^\s*,/.exec(text.slice(to))?.[0].length;
@@ -127,7 +127,7 @@ export function removePair(text: string, { from, to, flow }: PairPlace): Splice[
   return isAlone ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
 }
 
-/** The comma in front of a pair, over spaces and lines of comment. */
+/** Finds the comma before a pair, skipping whitespace and comments. */
 function commaBefore(text: string, from: number): number | undefined {
   let at = from;
   for (;;) {
@@ -140,7 +140,7 @@ function commaBefore(text: string, from: number): number | undefined {
   }
 }
 
-/** A mapping can have a key only once, so what is left of the range must not be another key there. */
+/** Keys must be unique, so a remaining part of the range must not equal another key of the mapping. */
 function refuseDoubled({ written, line, pattern }: HostPair, rest: readonly string[]): void {
   const there = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
   const twice = rest.find((each) => each !== pattern && there.includes(each));

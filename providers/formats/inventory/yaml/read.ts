@@ -22,23 +22,22 @@ import {
 import { usedVariableNames } from "../variables.ts";
 import { pairsOfMapping, resolveAlias, spellOnOneLine, type MappingPair, type OnRepeatedKey } from "./values.ts";
 
-/** A pair of a `hosts:` mapping: the host's (or range's) key with its variables, and its place in the text. */
+/** An entry of a `hosts:` mapping: a host or range, its variables, and its position in the text. */
 export interface HostPair extends HostPattern {
   readonly group: string;
-  /** 1-based line of the key. */
+  /** The 1-based line number of the key. */
   readonly line: number;
   readonly when: number;
   readonly variables: Variables;
-  /** Offsets: the key's start, quotes included, and the end of the pair without trailing space or comment. */
+  /** The offsets of the key's start (with quotes) and of the pair's end (without trailing space or comment). */
   readonly start: number;
   readonly lastContent: number;
-  /** Where the pattern stands as it reads; undefined when the key has escapes or is `hosts: name`. */
+  /** The offset of the pattern. Undefined if the key contains escapes, or for the form `hosts: name`. */
   readonly patternAt: number | undefined;
-  /** The mapping it is written in: `hosts: name` has none. */
+  /** The pair and the mapping that contains it. Undefined for the form `hosts: name`. */
   readonly written: MappingPair | undefined;
 }
 
-/** What a YAML inventory declares. */
 export interface YamlInventory {
   readonly text: string;
   readonly document: Document.Parsed;
@@ -63,9 +62,8 @@ interface YamlReading extends ParsedYaml {
 }
 
 /**
- * Reads a YAML inventory as Ansible's `yaml` inventory plugin does (YAML 1.1): every top key is a group, with `hosts`,
- * `children` and `vars`.
- * @throws Refusal naming the line that is no YAML, no group, or encrypted.
+ * Parses YAML 1.1 like Ansible's `yaml` inventory plugin. Every top-level key is a group, with `hosts`, `children` and
+ * `vars`. @throws Refusal with the line number for invalid YAML, an invalid group or an encrypted file
  */
 export function readYamlPairs(text: string): YamlInventory {
   const reading: YamlReading = {
@@ -97,9 +95,9 @@ export function readYamlPairs(text: string): YamlInventory {
   };
 }
 
-/** The variables that are used here, of a file in `host_vars` or `group_vars`. @throws Refusal naming the line */
+/** Parses the variables that this program uses from a `host_vars` or `group_vars` file. @throws Refusal if invalid */
 export function readVariableFile(text: string): { variables: Variables; repeated: readonly number[] } {
-  // it is never edited, so its line ends need not be kept
+  // The file is never edited, so its line endings need not be preserved.
   const parsed = parseAsAnsible(text.replace(/\r\n?/g, "\n"));
   const { contents } = parsed.document;
   const line = parsed.lineAt(contents?.range[0] ?? 0);
@@ -110,7 +108,7 @@ export function readVariableFile(text: string): { variables: Variables; repeated
 function parseAsAnsible(text: string): ParsedYaml {
   if (text.startsWith("$ANSIBLE_VAULT"))
     refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
-  // a lone CR ends a line for Ansible but not for this library, so a comment would swallow the rest
+  // A lone CR ends a line for Ansible but not for the yaml package, so a comment would hide the following lines.
   const lone = /\r(?!\n)/.exec(text);
   if (lone !== null)
     refuseLine(
@@ -161,7 +159,7 @@ function readHosts(reading: YamlReading, group: string, node: unknown, at: numbe
       when: reading.count++,
       variables: readVariables(reading, value, line, "a host's variables"),
       start,
-      // a name that an alias brings stands elsewhere, for others too
+      // A name that comes from an alias is written elsewhere and may be shared, so it gets an empty range here.
       lastContent: written
         ? lastContentOf(text, written)
         : key === node && isScalar(key)
@@ -189,7 +187,7 @@ interface YamlEntry {
   readonly written?: MappingPair;
 }
 
-/** The entries of a mapping; a single name stands for one without a value. */
+/** Returns the entries of a mapping. A single name counts as one entry without a value. */
 function readNames(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
   const only = resolveAlias(reading.document, node);
   if (isScalar(only) && typeof only.value === "string")
@@ -197,7 +195,6 @@ function readNames(reading: YamlReading, node: unknown, line: number, what: stri
   return readMappingEntries(reading, node, line, what);
 }
 
-/** The pairs of a mapping, none for an empty one. */
 function readMappingEntries(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
   const { document, lineAt } = reading;
   return readMapping(document, node, line, what, refuseRepeatedKey).map((each) => {
@@ -209,7 +206,7 @@ function readMappingEntries(reading: YamlReading, node: unknown, line: number, w
   });
 }
 
-/** A host or group that stands twice cannot be edited: taking out the last would bring the first to life. */
+/** A duplicate host or group cannot be edited, because removing the last occurrence would activate the first. */
 function refuseRepeatedKey({ value }: Scalar): never {
   throw new SyntaxError(`the key ${String(value)} twice`);
 }
@@ -238,7 +235,7 @@ function orRefuseLine<T>(line: number, what: string, read: () => T): T {
 
 const NONE: Variables = new Map();
 
-/** With what aliases and `<<` bring. */
+/** Includes the variables that come from aliases and merge keys (`<<`). */
 function readVariables(
   { document, lineAt, repeated }: ParsedYaml,
   node: unknown,
@@ -266,7 +263,7 @@ function readVariables(
 
 const keyText = ({ value, source }: Scalar): string => (typeof value === "string" ? value : (source ?? ""));
 
-/** The range of a block mapping may include the comments below it, so its end is that of its last value. */
+/** The range of a block mapping may include the comments below it, so the end of its last value is used instead. */
 function lastContentOf(text: string, { pair }: MappingPair): number {
   const leaves = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
   const end = Math.max(...leaves.map((node) => node.range?.[1] ?? 0));
@@ -275,7 +272,7 @@ function lastContentOf(text: string, { pair }: MappingPair): number {
   return colon && !isCollection(pair.value) ? content + colon[0].length : content;
 }
 
-/** Every node of a pair, its key's included. */
+/** Returns all YAML nodes in a pair's key and value. */
 export function nodesOfPair(pair: Pair): Node[] {
   const nodes: Node[] = [];
   for (const part of [pair.key, pair.value])

@@ -1,7 +1,7 @@
 /**
- * Puts a host back into a YAML inventory, by undoing its removal. The host is taken out of the former file, and each
- * change that this makes is made the other way round in the present file, at the lines with the same keys. So a pair, a
- * range, a flow mapping and an anchor come back byte for byte.
+ * Restores a host to a YAML inventory by undoing its removal. The removal is repeated on the former file, and each
+ * resulting change is applied in reverse to the current file, at the lines with the same keys. This restores pairs,
+ * ranges, flow mappings and anchors byte for byte.
  */
 import { alignLines } from "../../text/align-lines.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
@@ -13,7 +13,7 @@ import { cutPair, joinPairs, pairWithPattern, placeOfPair } from "./cut.ts";
 import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
-/** See `restoreNames`. */
+/** Implements `restoreNames` for YAML. */
 export function restoreToYaml(
   text: string,
   previous: string,
@@ -36,12 +36,12 @@ export function restoreToYaml(
   }
 }
 
-/** A pair of the former file with the host, in a group that has it no more. */
+/** A pair in the former file that lists the host in a group from which the host is now missing. */
 interface MissingPair {
   readonly pair: HostPair;
-  /** The host's names among those of the pair. */
+  /** The names in the pair that belong to the host. */
   readonly names: ReadonlySet<string>;
-  /** What is left of the pair without them. */
+  /** The patterns that remain of the pair's range without these names. */
   readonly rest: readonly string[];
 }
 
@@ -55,7 +55,7 @@ function findMissingPairs(now: YamlInventory, former: YamlInventory, all: Readon
   });
 }
 
-/** Through an alias one pair is in several groups. */
+/** Removes duplicates, because an alias can put one pair into several groups. */
 const byPlace = (missing: readonly MissingPair[]): MissingPair[] => [
   ...new Map(missing.map((entry) => [entry.pair.start, entry])).values(),
 ];
@@ -94,10 +94,10 @@ function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
   );
 }
 
-/** No values: any may be a secret. */
+/** Returns only the key of a line, because any value may be a secret. */
 const shown = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
-/** Behind the nearest host above that both files have, else in front of the nearest below, else last. */
+/** Inserts after the nearest earlier host that both files have, or else before the nearest later one, or else last. */
 function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTexts): number {
   const first = then[from];
   if (first === undefined) return lines.length;
@@ -128,7 +128,7 @@ function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTex
   return endOfBlock(lines, near.now, first.indent - (near === header ? 1 : 0));
 }
 
-/** The index behind the lines below `from` that are indented more than `indent`. */
+/** Returns the index after the lines below `from` that are indented more than `indent`. */
 function endOfBlock(lines: readonly PlacedLine[], from: number, indent: number): number {
   let end = from + 1;
   for (let at = end; at < lines.length; at += 1) {
@@ -140,7 +140,7 @@ function endOfBlock(lines: readonly PlacedLine[], from: number, indent: number):
   return end;
 }
 
-/** The former file with the host taken out of its ranges and written as a pair of its own. */
+/** Rewrites the former file so that the host has a separate pair instead of being part of a range. */
 function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]): string {
   const { text } = former;
   return applySplices(
@@ -170,7 +170,7 @@ function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]):
   );
 }
 
-/** The host is in every group again where it was missing, with its variables. */
+/** Verifies that the host is back in every group from which it was missing, with its former variables. */
 function proveReturn(text: string, missing: readonly MissingPair[]): { text: string; restored: GroupPlace[] } {
   const { pairs } = readRestoredText(text);
   const restored = missing.flatMap(({ pair: { group, variables, port }, names }) =>
@@ -200,16 +200,16 @@ function readRestoredText(text: string): YamlInventory {
   }
 }
 
-/** A line with the keys above it, which is enough to find it in another version of the file. */
+/** A line together with its enclosing keys, which is enough to find it in another version of the file. */
 export interface PlacedLine {
   readonly body: string;
-  /** A blank line has -1. */
+  /** The indentation, or -1 for a blank line. */
   readonly indent: number;
-  /** Keys of the mappings that it is in, outermost first, with NUL between. */
+  /** The keys of the enclosing mappings, outermost first and separated by NUL. */
   readonly path: string;
-  /** The path of what is below it; undefined where it has no key. */
+  /** The `path` of the lines nested under this line. Undefined if this line has no key. */
   readonly owns: string | undefined;
-  /** Equal for corresponding lines, even if the value or the comment has changed. */
+  /** A comparison key that stays the same when the line's value or comment changes. */
   readonly key: string;
 }
 
@@ -233,17 +233,17 @@ function placeLines(text: string): PlacedLine[] {
   });
 }
 
-/** Lines of a text, and those that stand there after the change. */
+/** A changed region of a text: `lines` are the original lines, and `rest` are the lines that replace them. */
 export interface Hunk {
-  /** 0-based, in the text. */
+  /** The 0-based line index in the original text. */
   readonly from: number;
   readonly lines: readonly TextLine[];
-  /** 0-based, in the changed text. */
+  /** The 0-based line index in the changed text. */
   readonly at: number;
   readonly rest: readonly TextLine[];
 }
 
-/** Changes that touch each other become one hunk. */
+/** Adjacent or overlapping changes are merged into one hunk. */
 function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
   const ranges: { from: number; to: number; splices: Splice[] }[] = [];
   for (const splice of splices.toSorted((a, b) => a.from - b.from || a.to - b.to)) {
@@ -272,7 +272,6 @@ function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
   });
 }
 
-/** The changed text. */
 function applyHunks(text: string, hunks: readonly Hunk[]): string {
   const lines = splitLines(text);
   const changed = hunks

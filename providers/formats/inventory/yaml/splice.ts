@@ -1,5 +1,3 @@
-/** Changes of a text by offsets. */
-
 /** Replaces the text between two offsets. */
 export interface Splice {
   readonly from: number;
@@ -7,16 +5,16 @@ export interface Splice {
   readonly text: string;
 }
 
-/** At the same offset, an insertion goes in front of a removal. */
+/** At the same offset, an insertion is placed before a removal. */
 export const applySplices = (text: string, splices: readonly Splice[]): string =>
   splices
     .toSorted((a, b) => b.from - a.from || b.to - a.to)
     .reduce((now, { from, to, text: put }) => now.slice(0, from) + put + now.slice(to), text);
 
-/** The line end of a text, for a new line. */
+/** Returns the line ending to use for a new line of this text. */
 export const eolOfText = (text: string): string => (text.includes("\r\n") ? "\r\n" : "\n");
 
-/** Behind the line's end. */
+/** Returns the offset after the line ending of the line that contains `at`. */
 export const lineEnd = (text: string, at: number): number => {
   const feed = text.indexOf("\n", at);
   return feed < 0 ? text.length : feed + 1;

@@ -1,4 +1,4 @@
-/** A host becomes the first of a group of a YAML inventory; see `toFrontOfIni`. */
+/** Moves a host to the front of a group in a YAML inventory, like `toFrontOfIni`. */
 import type { MoveToFront } from "../model/first.ts";
 import { refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
@@ -6,7 +6,7 @@ import { joinPairs, pairWithPattern, placeOfPair, removePair } from "./cut.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, lineStart } from "./splice.ts";
 
-/** @throws Refusal naming the line that cannot be split or moved */
+/** @throws Refusal with the number of the line that cannot be split or moved */
 export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront): string {
   const { text, pairs } = file;
   const groupPairs = pairs.filter((pair) => pair.group === owner);
@@ -49,7 +49,7 @@ function movePairToFront(file: YamlInventory, first: HostPair, from: HostPair, n
   return [{ from: at, to: at, text: put }, ...removePair(text, { ...place, from: start })];
 }
 
-/** Where the comments right above a pair begin. */
+/** Returns the offset at which the comments directly above a pair begin. */
 function commentsAbove(text: string, at: number): number {
   let start = at;
   while (start > 0 && /^[ \t]*#/.test(text.slice(lineStart(text, start - 1), start)))
@@ -57,7 +57,7 @@ function commentsAbove(text: string, at: number): number {
   return start;
 }
 
-/** In front of the first pair: those right below `hosts:` are the group's, those behind a blank line the pair's. */
+/** Comments directly below `hosts:` belong to the group. Comments after a blank line belong to the first pair. */
 function frontOf(text: string, at: number): number {
   const start = commentsAbove(text, at);
   return start > 0 && text.slice(lineStart(text, start - 1), start).trim() === "" ? start : at;

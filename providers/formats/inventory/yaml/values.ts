@@ -1,4 +1,4 @@
-/** YAML nodes as Ansible's PyYAML reads them: `<<` merged, values spelt on one line. */
+/** Reads YAML nodes as Ansible's PyYAML does, including merge keys (`<<`), and formats values on one line. */
 import {
   type Document,
   isAlias,
@@ -14,7 +14,7 @@ import {
   type YAMLMap,
 } from "yaml";
 
-/** A pair of a mapping and the mapping that it is written in, which is another one behind an alias or `<<`. */
+/** A key-value pair. `map` is the mapping in which it is written, which may be the target of an alias or `<<`. */
 export interface MappingPair {
   readonly key: Scalar;
   readonly value: Node | undefined;
@@ -22,10 +22,10 @@ export interface MappingPair {
   readonly map: YAMLMap;
 }
 
-/** Is told of a key that its mapping has had already. */
+/** Called for each duplicate key. */
 export type OnRepeatedKey = (key: Scalar) => void;
 
-/** @throws SyntaxError for what PyYAML does not take; the caller knows the line */
+/** @throws SyntaxError for anything that PyYAML rejects; the caller adds the line number */
 export function pairsOfMapping(
   document: Document,
   map: YAMLMap,
@@ -34,7 +34,7 @@ export function pairsOfMapping(
 ): MappingPair[] {
   if (path.includes(map)) throw new SyntaxError("an alias of itself");
   const direct: MappingPair[] = [];
-  // the library would compare every key with every other
+  // Duplicates are detected here, because the yaml package's own check takes quadratic time.
   const there = new Set<unknown>();
   const merged: MappingPair[] = [];
   for (const pair of map.items) {
@@ -46,7 +46,7 @@ export function pairsOfMapping(
       direct.push({ key, value: isNode(value) ? value : undefined, pair, map });
     }
   }
-  // the first place and the last value count
+  // A duplicate key keeps its first position and its last value.
   return merged.length === 0 && there.size === direct.length
     ? direct
     : [...new Map([...merged, ...direct].map((entry) => [String(entry.key.value), entry])).values()];
@@ -54,7 +54,7 @@ export function pairsOfMapping(
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
-/** The pairs that `<<` brings. The first of several mappings wins, so it is put last. */
+/** Returns the pairs merged in by `<<`. The first of several mappings wins, so it is put last. */
 function mergedOf(
   document: Document,
   value: unknown,
@@ -71,11 +71,10 @@ function mergedOf(
   });
 }
 
-/** What a node stands for. */
 export const resolveAlias = (document: Document, node: unknown): unknown =>
   isAlias(node) ? node.resolve(document) : node;
 
-/** A node as one line of flow YAML; texts are equal when what Ansible makes of them is. */
+/** Formats a node as one line of flow-style YAML. Equal texts mean equal values in Ansible. */
 export function spellOnOneLine(document: Document, node: unknown, onRepeated: OnRepeatedKey): string {
   const target = resolveAlias(document, node);
   if (!isNode(target)) return "null";
@@ -98,7 +97,7 @@ function tagOf({ tag }: Node): string {
   return standard === undefined ? `${tag} ` : `!!${standard} `;
 }
 
-/** Whatever may be something other than a string stays as it is written. */
+/** A plain scalar that might not be a string, such as a number or a boolean, is kept as it is written. */
 function scalarText({ type, source, value }: Scalar): string {
   if (type !== Scalar.PLAIN) return JSON.stringify(typeof value === "string" ? value : (source ?? ""));
   if (source === undefined || source === "") return "null";

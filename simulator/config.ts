@@ -1,4 +1,4 @@
-/** A stack's configuration, as a story edits it. */
+/** The stack configuration in a mutable form, which test scenarios ("stories") edit between runs. */
 import type { GivenSettings } from "../providers/formats/settings.ts";
 import type { Cluster } from "./model/cluster.ts";
 import type { Machine } from "./model/machine.ts";
@@ -25,7 +25,7 @@ export type HostList = (typeof hostLists)[number];
 export const linesOf = (config: StackConfig, list: HostList): HostEntries =>
   list === "etcd" ? config.etcd.hosts : config[list];
 
-/** The lists in which an administrator would declare the machine. */
+/** Returns the configuration lists in which an administrator would declare the machine. */
 export function listsFor({ manifests, services, haproxy }: Machine): HostList[] {
   const balancer = haproxy ? ["loadBalancers" as const] : [];
   if (manifests["apiserver.yaml"] !== undefined) return ["masters", ...balancer];
@@ -36,10 +36,10 @@ export function listsFor({ manifests, services, haproxy }: Machine): HostList[] 
   ];
 }
 
-/** Nothing is read or written there. */
+/** A placeholder path. The simulator never reads or writes this folder. */
 const stackFolder = "/srv/stack";
 
-/** Declares every host of the cluster. */
+/** Returns a configuration that declares every host of the cluster. */
 export function configFor(cluster: Cluster): StackConfig {
   const config: StackConfig = {
     masters: {},
@@ -55,8 +55,8 @@ export function configFor(cluster: Cluster): StackConfig {
   return config;
 }
 
-/** The acknowledgement that lets a master be restored on this machine. */
+/** Returns the risk that must be acknowledged to restore a master on this new machine. */
 export const newMachineRisk = ({ name, id }: Machine): string => `machine-changed:${name}:${id.slice(0, 12)}`;
 
-/** The risks of going below three members, or to an even number. */
+/** The risks of going below three etcd members, or to an even number of members. */
 export const smallClusterRisks: readonly string[] = ["below-three-masters", "even-members"];

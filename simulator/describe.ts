@@ -1,4 +1,4 @@
-/** Steps in a few words, for stories and their assertions. */
+/** Short descriptions of steps, for the output and assertions of simulated scenarios. */
 import type { Step } from "../providers/engine/model/step.ts";
 import { shortName } from "./model/texts.ts";
 
@@ -15,7 +15,7 @@ const readOnlySteps: readonly Step["do"][] = [
 /** Backups and reports change nothing in the cluster. */
 export const changesCluster = (step: Step): boolean => !readOnlySteps.includes(step.do);
 
-/** The host that a step is about, which need not be the one that it runs on. */
+/** Returns the host that a step affects, which may differ from the host on which it runs. */
 function subjectOfStep(step: Step): string {
   if ("of" in step) return step.of;
   if ("node" in step) return typeof step.node === "string" ? step.node : step.node.name;
@@ -29,6 +29,6 @@ function detailOf(step: Step): string | undefined {
   return "manifest" in step ? step.manifest : "unit" in step ? step.unit : undefined;
 }
 
-/** `remove-member master-3`, `edit master-0 etcd.conf` */
+/** Returns e.g. `remove-member master-3` or `edit master-0 etcd.conf`. */
 export const describeStep = (step: Step): string =>
   shortName([step.do, subjectOfStep(step), detailOf(step) ?? []].flat().join(" "));

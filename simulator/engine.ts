@@ -1,6 +1,6 @@
 /**
- * Calls the product's providers as Pulumi's engine does: read for a refresh; then check, diff, and create or update for
- * each resource, once those that it depends on are done. Each pass has a session of its own, like a provider process.
+ * Calls the product's providers as Pulumi's engine does: `read` for a refresh, and then `check`, `diff`, and `create`
+ * or `update` for each resource in dependency order. Each pass has its own session, like a provider process.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import {
@@ -24,11 +24,11 @@ export interface ResourceState {
   readonly outputs: Outputs;
 }
 
-/** Never changed in place, so a story can keep an old one. */
+/** The state is never modified in place, so a scenario can keep an old version. */
 export interface StackState {
-  /** By label: `Preflight`, `LoadBalancerPool lb-0.example.com`. */
+  /** The resources, keyed by labels such as `Preflight` or `LoadBalancerPool lb-0.example.com`. */
   readonly resources: Readonly<Record<string, ResourceState>>;
-  /** The provider's configuration at the last `up`. A refresh runs with it. */
+  /** The provider's configuration at the last `up`. A refresh uses this configuration. */
   readonly settings?: Settings;
 }
 
@@ -36,35 +36,35 @@ export const emptyState: StackState = { resources: {} };
 
 export interface PassOptions {
   readonly isPreview: boolean;
-  /** `--target`: labels of resources. */
+  /** The labels of the resources selected with `--target`. */
   readonly targets?: readonly string[] | undefined;
-  /** Resources that run at the same time are started in the opposite order. */
+  /** If true, resources that can run in parallel are started in reverse order. */
   readonly reversed?: boolean | undefined;
-  /** False: `--refresh=false`. */
+  /** False simulates `--refresh=false`. */
   readonly refresh?: boolean | undefined;
   readonly isKilled: () => boolean;
 }
 
 export interface PassResult {
   readonly state: StackState;
-  /** What the product printed: the plan after a preview, the summary after an update. */
+  /** The product's output: the plan after a preview, or the summary after an update. */
   readonly page: string;
   readonly notes: readonly string[];
-  /** The page of a refusal; empty without one. */
+  /** The printed refusal, or "" if the run was not refused. */
   readonly refusal: string;
-  /** Preflight's reasons for it. */
+  /** The individual reasons for which Preflight refused the run. */
   readonly reasons: readonly Refusal[];
-  /** Why an update failed; empty if none did. */
+  /** The error of the failed update, or "" if no update failed. */
   readonly error: string;
-  /** Labels of the resources that are created or updated. */
+  /** The labels of the resources that are created or updated. */
   readonly updated: readonly string[];
-  /** The steps that their checks planned. */
+  /** The steps that were planned for the updated resources. */
   readonly planned: readonly Step[];
 }
 
 type Provider = Required<pulumi.dynamic.ResourceProvider<Inputs, Outputs>>;
 
-/** Properties travel between the engine and a provider as JSON. */
+/** Copies a value through JSON, because that is how properties pass between the engine and a provider. */
 const transferred = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 
 const labelOf = ({ kind, inputs }: DeclaredResource<ResourceKind>): string => resourceLabel(kind, inputs);
@@ -78,7 +78,7 @@ function openSession(
   return { session: new Session(retirementChain, settings, driver, { pages }), pages };
 }
 
-/** @param plansDrift it is the refresh of an `up`, and not the command `refresh` */
+/** @param plansDrift true for the refresh at the start of an `up`, false for the command `pulumi refresh` */
 export async function refreshState(state: StackState, driver: Driver, plansDrift: boolean): Promise<StackState> {
   if (state.settings === undefined) return state;
   const { session } = openSession(state.settings, driver, plansDrift);
@@ -88,7 +88,7 @@ export async function refreshState(state: StackState, driver: Driver, plansDrift
     if (stored === undefined) continue;
     const provider = engineProvider(resource.kind, () => session) as Provider;
     const { props = {} } = await provider.read("id", transferred(stored.outputs));
-    // the engine compares what it has read with the old inputs, only to display the result
+    // The engine diffs the refreshed state against the old inputs, but only to display the result.
     await provider.diff("id", transferred(props), transferred(stored.inputs));
     resources[labelOf(resource)] = { inputs: stored.inputs, outputs: transferred(props) };
   }
@@ -96,7 +96,7 @@ export async function refreshState(state: StackState, driver: Driver, plansDrift
   return { ...state, resources };
 }
 
-/** The resources in groups that run at the same time. */
+/** Groups the resources into waves. The resources of one wave can run in parallel. */
 function inWaves(settings: Settings): DeclaredResource<ResourceKind>[][] {
   const depth = new Map<string, number>();
   for (const [label, earlier] of waitingOrder(retirementChain, settings))
@@ -156,13 +156,13 @@ class Pass {
       this.error ||= `${label}: ${messageOf(error)}`;
       outputs = error instanceof Error && "properties" in error ? error.properties : undefined;
     }
-    // a killed engine stores nothing of the resource that was being updated
+    // A killed engine does not save the state of the resource that it was updating.
     if (outputs !== undefined && !this.#options.isKilled())
       this.resources[label] = { inputs, outputs: transferred(outputs as Outputs) };
   }
 }
 
-/** A preview, or an update. After a failure, the resources that had started at the same time still finish. */
+/** Runs a preview or an update. After a failure, the other resources of the same wave still finish. */
 export async function runPass(
   state: StackState,
   settings: Settings,
@@ -177,7 +177,7 @@ export async function runPass(
     for (const resource of options.reversed === true ? wave.toReversed() : wave) await pass.register(resource);
   }
   await session.close();
-  // resources that are no longer declared are deleted last
+  // Resources that are no longer declared are deleted last.
   const declared = waves.flat().map(labelOf);
   const isWhole = !pass.hasStopped && options.targets === undefined;
   const resources = filterKeys(pass.resources, (label) => !isWhole || declared.includes(label));

@@ -1,16 +1,16 @@
-/** Stops a simulated run at a step. */
+/** Interrupts a simulated run at a chosen step. */
 import type { Step } from "../providers/engine/model/step.ts";
 import { RemoteError } from "../providers/remote/host/errors.ts";
 import type { StepObserver, StepPhase } from "./driver/driver.ts";
 
 export interface Stop {
-  /** `kill`: pulumi dies. `fail`: the step throws. `lose-answer`: its connection breaks, and the product reads back. */
+  /** `kill` kills pulumi. `fail` makes the step throw. `lose-answer` drops the connection, so the outcome is unknown. */
   readonly how: "kill" | "fail" | "lose-answer";
-  /** The first step of this kind, the step with this index, or the first step that this accepts. */
+  /** Selects the step: by kind (the first match), by index, or by a predicate (the first match). */
   readonly at: Step["do"] | number | ((step: Step) => boolean);
-  /** Default: `before`. `within` is after the step's first effect, or after the step if it has only one. */
+  /** The default is `before`. `within` stops after the step's first effect, or after the step if it has only one. */
   readonly phase?: "before" | "within" | "after";
-  /** With `within`: how many effects happen first. Default: 1. */
+  /** For the phase `within`, the number of effects that happen before the interruption. The default is 1. */
   readonly effects?: number;
 }
 
@@ -18,7 +18,7 @@ export const killAt = (at: Stop["at"], phase: Stop["phase"] = "before"): Stop =>
 export const failAt = (at: Stop["at"], phase: Stop["phase"] = "before"): Stop => ({ how: "fail", at, phase });
 
 export class Interrupter implements StepObserver {
-  /** The steps that have begun to change something, in order. */
+  /** The steps that were started, in order. */
   readonly steps: Step[] = [];
   /** The step at which the run was stopped. */
   stoppedAt: Step | undefined;

@@ -1,4 +1,4 @@
-/** Captures a run's plans, refusals, notes and printed pages, so that a story can inspect them. */
+/** Captures a run's plans, refusals, notes and printed pages, so that a test can inspect them. */
 import type { EngineCommand, RunLog } from "../providers/engine/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
 import { type PreflightResult, formatFault } from "../providers/engine/model/check-result.ts";
@@ -16,7 +16,7 @@ class CapturedLog implements RunLog {
   }
 
   now(): void {
-    // progress lines are not kept
+    // Progress lines are not captured.
   }
 
   page(text: string): Promise<void> {
@@ -32,7 +32,7 @@ class CapturedLog implements RunLog {
 export class CapturedPages extends RunPages {
   readonly refusals: Refusal[] = [];
   readonly notes: string[] = [];
-  /** The plan of each resource, by its label. It is only shown if the resource is going to be updated. */
+  /** The plan of each resource, keyed by label. A plan is shown only if its resource is going to be updated. */
   readonly plans = new Map<string, readonly Step[]>();
   readonly #printed: readonly string[];
 

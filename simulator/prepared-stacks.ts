@@ -1,11 +1,11 @@
-/** Stacks that many stories start from. Each is prepared once per process, and then copied. */
+/** Stacks that many scenarios start from. Each is prepared once per process, and then copied. */
 import type { StackConfig } from "./config.ts";
 import type { ClusterShape } from "./model/install.ts";
 import { Stack } from "./stack.ts";
 
 const preparedStacks = new Map<string, Promise<Stack>>();
 
-/** @param key names it in this process */
+/** @param key the cache key, which must be unique within this process */
 export async function preparedOnce(key: string, prepare: () => Promise<Stack>): Promise<Stack> {
   const stack = preparedStacks.get(key) ?? prepare();
   preparedStacks.set(key, stack);

@@ -1,6 +1,6 @@
 /**
- * A Pulumi project whose providers work on a simulated cluster, for the real engine. A stored provider loads
- * `providers/runtime.ts` from its project's folder, so the product itself needs no switch for this.
+ * A Pulumi project for the real engine, whose providers work on a simulated cluster. A stored provider loads
+ * `providers/runtime.ts` from its project's folder. This project replaces that file, so the product needs no test mode.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -15,7 +15,7 @@ export const simulatedStack = "simulated";
 
 const languageHostFile = "language-host.pid";
 
-/** Makes the providers kill pulumi after a step. */
+/** Instructs the providers to kill the pulumi process after a step of this kind. */
 export interface KillOrder {
   readonly pid: number;
   readonly after: Step["do"];
@@ -24,7 +24,7 @@ export interface KillOrder {
 export class SimulatedProject {
   readonly folder: string;
 
-  /** @param folder within the checkout, whose packages the project uses */
+  /** @param folder a folder inside the checkout, so that the project can use the checkout's packages */
   constructor(folder: string) {
     this.folder = folder;
   }
@@ -41,7 +41,7 @@ export class SimulatedProject {
     return `file://${this.#path("state")}`;
   }
 
-  /** Replaces whatever the folder holds. */
+  /** Creates the project, deleting any previous contents of the folder. */
   create(cluster: Cluster): void {
     rmSync(this.folder, { recursive: true, force: true });
     for (const name of ["providers", "state"]) mkdirSync(this.#path(name), { recursive: true });
@@ -84,13 +84,13 @@ export const { simulatedProviders: providers } = loadBundled("simulator/pulumi-p
     renameSync(this.#path("cluster.new"), this.#path("cluster.bin"));
   }
 
-  /** @param order undefined cancels the last one */
+  /** @param order the new kill order, or undefined to cancel the previous one */
   orderKill(order: KillOrder | undefined): void {
     if (order === undefined) rmSync(this.#path("kill.json"), { force: true });
     else writeFileSync(this.#path("kill.json"), JSON.stringify(order));
   }
 
-  /** The process that runs the program. It would outlive a killed engine for ever. */
+  /** The id of the process that runs the program. It would keep running forever after the engine is killed. */
   get languageHost(): number {
     return Number(readFileSync(this.#path(languageHostFile), "utf8"));
   }

@@ -16,7 +16,7 @@ const observer: StepObserver = {
     for (const pid of [order.pid, project.languageHost]) process.kill(pid, "SIGKILL");
     process.exit(1);
   },
-  // the session itself checks that the real engine answers
+  // With the real engine, the session itself checks that the engine is alive.
   requireEngine: () => undefined,
 };
 

@@ -1,4 +1,4 @@
-/** Today's state as earlier releases would have written it. */
+/** Converts a current state to the formats that earlier releases wrote. */
 import {
   type Ledger,
   type Operation,
@@ -21,7 +21,7 @@ const mapProperties = (state: StackState, change: (properties: Properties) => Pr
   })),
 });
 
-/** The state without these inputs and outputs, whether or not they are stored with `__` in front. */
+/** Removes these inputs and outputs from the state, with or without the prefix `__`. */
 export const withoutProperties = (state: StackState, keys: readonly string[]): StackState =>
   mapProperties(state, (properties) => filterKeys(properties, (key) => !keys.includes(key.replace(/^__/, ""))));
 
@@ -65,7 +65,7 @@ function keysOfFormat2(ledger: Ledger): Properties {
   };
 }
 
-/** As commit b761816e stores it: separate keys for each kind of operation, and no record of an end. */
+/** Converts to the format of commit b761816e, which has keys for each kind of operation and does not record their end. */
 export const asFormat2 = (state: StackState): StackState =>
   mapProperties(state, ({ __ledger: ledger, ...others }) => {
     const keys =
@@ -73,7 +73,10 @@ export const asFormat2 = (state: StackState): StackState =>
     return { ...others, ...hideProperties(keys, Object.keys(keys)) };
   });
 
-/** Commits 3785390 and ede7d90 stored everybody who ever left, but not who is still leaving, nor when Nodes were created. */
+/**
+ * Converts to the format of commits 3785390 and ede7d90. They stored every host that ever left, but not which hosts are
+ * still leaving, nor when Nodes were created.
+ */
 export function asFirstRelease(state: StackState): StackState {
   const text = JSON.stringify(withoutProperties(asFormat2(state), ["begun", "due"]), (key, value: unknown) =>
     key === "node" && typeof value === "string" && /^\d+$/.test(value) ? undefined : value,

@@ -1,4 +1,4 @@
-/** A Pulumi stack on a simulated cluster. A story edits its configuration, changes the cluster, and runs `up`. */
+/** A Pulumi stack on a simulated cluster. A scenario edits its configuration, changes the cluster, and runs `up`. */
 import { diagnose } from "../commands/doctor.ts";
 import type { Diagnosis } from "../commands/documents/diagnosis.ts";
 import { checkRetiredHosts, retirementsInState } from "../commands/report.ts";
@@ -24,29 +24,29 @@ import { type ClusterShape, installCluster } from "./model/install.ts";
 export interface UpOptions {
   readonly stop?: Stop | undefined;
   readonly skipPreview?: boolean;
-  /** False: `--refresh=false`. */
+  /** False simulates `--refresh=false`. */
   readonly refresh?: boolean;
-  /** `--target`: labels of resources. */
+  /** The labels of the resources selected with `--target`. */
   readonly targets?: readonly string[] | undefined;
-  /** Resources that run at the same time are started in the opposite order. */
+  /** If true, resources that can run in parallel are started in reverse order. */
   readonly reversed?: boolean;
-  /** Replaces probes, to report facts that the model does not have. */
+  /** Overrides some probes, so that a test can supply facts that the model does not have. */
   readonly probes?: ((simulated: Probes) => Partial<Probes>) | undefined;
 }
 
 export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | "error" | "updated"> {
-  /** The preview's page, and the page that `up` ends with. */
+  /** `plan` is the output of the preview, and `summary` is the final output of `up`. */
   readonly plan: string;
   readonly summary: string;
-  /** The steps that were begun. */
+  /** The steps that were started. */
   readonly steps: readonly Step[];
-  /** Those of them that change the cluster, as `describeStep` has them. */
+  /** The started steps that change the cluster, formatted by `describeStep`. */
   readonly actions: readonly string[];
   /** The step at which `stop` took effect. */
   readonly stoppedAt: Step | undefined;
-  /** It was neither refused nor killed, and did not fail. */
+  /** Whether the run finished without being refused, killed or failing. */
   readonly succeeded: boolean;
-  /** Of invariants 1 to 4, and of the second half of 5. The others need more runs. */
+  /** Violations of invariants 1 to 4, and of the second half of 5. Checking the others needs more runs. */
   readonly violations: readonly Violation[];
 }
 
@@ -69,7 +69,7 @@ const refusedRun = (reason: Refusal): Run => ({
   updated: [],
 });
 
-/** Invariant 4. */
+/** Checks invariant 4: every step that ran must have been shown in the preview. */
 function unshownSteps(steps: readonly Step[], shown: readonly Step[]): Violation[] {
   const planned = new Set(shown.map(describeStep));
   return steps
@@ -88,14 +88,14 @@ export class Stack {
     this.config = config;
   }
 
-  /** A new cluster with every host declared, after the stack's first `up`. */
+  /** Creates a cluster and a stack that declares all its hosts, and runs the stack's first `up`. */
   static async adopt(shape: ClusterShape = {}, more: Partial<StackConfig> = {}): Promise<Stack> {
     const stack = new Stack(installCluster(shape)).configure(more);
     await stack.mustUp({ skipPreview: true });
     return stack;
   }
 
-  /** The same cluster, configuration and state, to continue differently. */
+  /** Returns an independent copy of the cluster, configuration and state. */
   copy(): Stack {
     const copy = new Stack(this.cluster.copy(), structuredClone(this.config));
     copy.state = this.state;
@@ -108,14 +108,14 @@ export class Stack {
     return this;
   }
 
-  /** @param list by default, every list that has the name */
+  /** Deletes a host's configuration entry. @param list by default, every list that contains the name */
   deleteLine(name: string, list?: HostList): this {
     for (const each of list === undefined ? hostLists : [list])
       Reflect.deleteProperty(linesOf(this.config, each), name);
     return this;
   }
 
-  /** Declares a machine, or rewrites its line. @param list by default, the one that fits the machine */
+  /** Adds or replaces a host's configuration entry. @param list by default, the list that fits the machine */
   putLine(name: string, more: Partial<HostEntry> = {}, list?: HostList): this {
     const machine = this.cluster.findMachine(name);
     const [fitting = "masters"] = machine === undefined ? [] : listsFor(machine);
@@ -129,10 +129,10 @@ export class Stack {
     return this.configure({ acknowledge: [...risks] });
   }
 
-  /** `pulumi stack import` of an earlier state; without one, `pulumi destroy`. */
+  /** Simulates `pulumi stack import` of an earlier state, or `pulumi destroy` if no state is given. */
   restoreState(state: StackState = emptyState): this {
     this.state = state;
-    // between that state and the configuration, every line may be new
+    // Compared with that state, every entry of the configuration may be new.
     for (const history of Object.values(this.#histories))
       Object.assign(history, { settled: [], forgotten: [...history.turnedOff] });
     return this;
@@ -149,7 +149,7 @@ export class Stack {
     return this;
   }
 
-  /** A preview of Preflight alone, which is enough to tell whether a change is refused. */
+  /** Previews only Preflight, which is enough to find out whether a change is refused. */
   async preflight(): Promise<Pick<Run, "refusal" | "reasons" | "notes">> {
     const settings = this.#settings();
     if (settings instanceof Refusal) return refusedRun(settings);
@@ -157,7 +157,7 @@ export class Stack {
     return runPass(this.state, settings, driver, { isPreview: true, targets: ["Preflight"], isKilled: () => false });
   }
 
-  /** `pulumi refresh` */
+  /** Simulates `pulumi refresh`. */
   async refresh(): Promise<void> {
     const driver = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
     this.state = await refreshState(this.state, driver, false);
@@ -193,7 +193,7 @@ export class Stack {
     }
   }
 
-  /** `pulumi up --yes`: refresh, preview and update. */
+  /** Simulates `pulumi up --yes`, which runs a refresh, a preview and an update. */
   async up(options: UpOptions = {}): Promise<Run> {
     const settings = this.#settings();
     if (settings instanceof Refusal) return refusedRun(settings);
@@ -226,7 +226,7 @@ export class Stack {
     };
   }
 
-  /** Runs `up`. @throws Error if it is refused, fails unexpectedly, misses its `stop`, or breaks an invariant */
+  /** Runs `up`. @throws Error if it is refused, fails unexpectedly, never reaches `stop`, or violates an invariant */
   async mustUp(options: UpOptions = {}): Promise<Run> {
     const run = await this.up(options);
     const error = run.stoppedAt === undefined ? run.error : "";

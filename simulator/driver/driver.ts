@@ -1,4 +1,4 @@
-/** The `Driver` that runs the product against the model. It opens no connection and writes no file. */
+/** The `Driver` that runs the product against the simulated cluster. It opens no connections and writes no files. */
 import { recordEndOn, recordOnMasters } from "../../providers/actions/apply-record-end.ts";
 import type { AuditRecord, Driver, HostConnections } from "../../providers/engine/lifecycle/session.ts";
 import type { Step, Steps } from "../../providers/engine/model/step.ts";
@@ -25,10 +25,10 @@ const steps: SimulatedSteps<keyof Steps> = {
   "record-end": (scope, step) => recordEndOn(scope.context, step, appendFinished(scope)),
 };
 
-/** `within`: some of the step's effects have happened. `error`: the step has failed by itself. */
+/** `within` means that some of the step's effects have happened. `error` means that the step itself threw an error. */
 export type StepPhase = "before" | "within" | "after" | "error";
 
-/** Follows a run, and interrupts it by throwing. */
+/** Observes the steps of a run, and can interrupt the run by throwing. */
 export interface StepObserver {
   at(phase: StepPhase, step: Step): void;
   /** @throws Error once pulumi has been killed */
@@ -38,7 +38,7 @@ export interface StepObserver {
 const nothing = (): void => undefined;
 const resolved = (): Promise<void> => Promise.resolve();
 
-/** A script that reaches these hosts has gone around the driver, which is a bug in the product. */
+/** These connections reject every script. A script that reaches them has bypassed the driver, which is a product bug. */
 function simulatedConnections(cluster: Cluster): HostConnections {
   const refuse = (_script: string, { what }: { readonly what: string }): never => {
     throw new Error(`a simulated host runs no scripts (${what})`);
@@ -47,7 +47,7 @@ function simulatedConnections(cluster: Cluster): HostConnections {
     stats: { connections: 0, commands: 0 },
     sentTo: new Map(),
     host: ({ name, address, logIn }) => {
-      // nobody answers on a wrong port
+      // A host is unreachable if the configured SSH port is wrong.
       const isOpen = (logIn?.port ?? 22) === (cluster.machineAt(address)?.sshPort ?? 22);
       return { name, address: isOpen ? address : "", ask: refuse, run: refuse, stream: refuse, hold: refuse };
     },
@@ -59,7 +59,7 @@ function simulatedConnections(cluster: Cluster): HostConnections {
   };
 }
 
-/** Keeps which hosts a run was about, and which steps it began. */
+/** An in-memory audit record of the hosts that a run affects and the steps that it starts. */
 const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
   begin: (subject) => {
     cluster.journal[run] ??= { subject, steps: [] };
@@ -86,7 +86,7 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
   clock: {
     now: () => cluster.now * 1000,
     sleep: (seconds) => {
-      // nothing in the model changes while the product waits, so long waits need few rounds
+      // The model does not change while the product waits, so large time jumps save polling rounds.
       cluster.tick(Math.max(seconds, 31));
       return resolved();
     },

@@ -1,4 +1,4 @@
-/** Steps that change etcd. They run the same last-moment checks as the real ones, and etcd refuses what etcd refuses. */
+/** Simulates the steps that change etcd, including the real steps' final safety checks and etcd's own errors. */
 import { judgeRemovalNow } from "../../providers/actions/etcd/apply-recheck.ts";
 import { objectionsOfMembers } from "../../providers/actions/etcd/join-refusals.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
@@ -19,7 +19,7 @@ async function removeIfSafe(scope: StepScope, step: { host: string; member: stri
   const { refusals } = await judgeRemovalNow(context, step.of);
   if (refusals.length > 0) throw Refusal.ofAll("member-kept", refusals, `etcd member ${step.member} was not removed: `);
   requireLeader(cluster, scope.connect(step.host));
-  // --strict-reconfig-check
+  // This mimics etcd's --strict-reconfig-check.
   const remaining = cluster.voters.filter(({ etcdData }) => etcdData?.member !== step.member).length;
   if (remaining <= (cluster.members.length - 1) / 2) throw new Error("etcdserver: unhealthy cluster");
   cluster.removeMember(step.member);

@@ -1,4 +1,4 @@
-/** Steps that back up, restore and edit files, and the final report. */
+/** Simulates the steps that back up, restore and edit files, and the final report. */
 import { type BackupRecord, setOfBackup } from "../../providers/backup/apply-archive.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -28,7 +28,7 @@ function archiveAt({ cluster }: StepScope, path: string): Archive {
   return found;
 }
 
-/** The model has one inventory file, without variables beside it. It has no programs to boot a backup with. */
+/** The model has no host_vars or group_vars files, and no programs with which to boot a backup. */
 function notSimulated(_scope: StepScope, step: Step): never {
   throw new Error(`the step ${step.do} is not simulated`);
 }
@@ -71,7 +71,7 @@ export const fileSteps: SimulatedSteps<
     const machine = scope.connect(host);
     machine.pki = { ...machine.pki, signers: [...machine.pki.signers, folder] };
   },
-  // master-config.yaml stands for all credentials; only what an archive holds is destroyed
+  // master-config.yaml represents all credentials. It is destroyed only if an archive contains it.
   "destroy-credentials": (scope, { host }) => {
     const machine = scope.connect(host);
     if (completeArchivesOf(scope.cluster, host).some(({ machineId }) => machineId === machine.id))

@@ -1,4 +1,4 @@
-/** Steps that change Nodes, their pods, and the services on a host. */
+/** Simulates the steps that change Nodes, their pods, and the services on a host. */
 import { infrastructureOf, workloadKey } from "../../providers/actions/drain/capacity.ts";
 import { namespacedName } from "../../providers/actions/drain/dry-run.ts";
 import { planEgressRestore } from "../../providers/actions/remembered-egress.ts";
@@ -22,7 +22,7 @@ function drain(scope: StepScope, step: Step<"drain" | "drain-node">): void {
   throw new Error(`draining ${step.node} is blocked; still there: ${left.map(namespacedName).join(", ")}`);
 }
 
-/** Labels or taints, with those that an `oc` command sets. */
+/** Returns the labels or taints that result from applying the `oc` commands with this verb. */
 function withMarks(marks: readonly string[], commands: readonly (readonly string[])[], verb: string): string[] {
   const given = commands
     .filter((words) => words.includes(verb))
@@ -58,7 +58,7 @@ export const nodeSteps: SimulatedSteps<
   },
   drain,
   "drain-node": drain,
-  // a controller deletes its pending pods first, and the real step never goes further
+  // A controller deletes its pending pods first, and the real step never scales down further than that.
   scale: ({ cluster }, { workload }) => {
     cluster.pods = cluster.pods.filter(
       (pod) => pod.node !== "" || workloadKey(infrastructureOf(pod)) !== workloadKey(workload),

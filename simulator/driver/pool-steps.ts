@@ -1,4 +1,4 @@
-/** Steps that change a load balancer, with the product's own edits of haproxy.cfg. */
+/** Simulates the steps that change a load balancer, using the product's own code to edit haproxy.cfg. */
 import { serversNeedingOthers } from "../../providers/actions/pools/plan.ts";
 import {
   backendOf,

@@ -1,4 +1,4 @@
-/** The product's probes, answered from the model. */
+/** Implements the product's probes with data from the simulated cluster. */
 import type { CredentialFacts } from "../../providers/cluster/credentials/facts.ts";
 import type { Credential } from "../../providers/cluster/credentials/table.ts";
 import type { SurveyedMember } from "../../providers/cluster/etcd/member-survey.ts";
@@ -41,7 +41,7 @@ import { nodeLabels, podsOn } from "../model/workloads.ts";
 
 export const noAnswer = (name: string): string => `${name}: Timed out while waiting for handshake`;
 
-/** The machine that SSH reaches at an address. */
+/** Returns the machine at an address, if it is powered on and accepts SSH. */
 export function reachableAt(cluster: Cluster, address: string): Machine | undefined {
   const machine = cluster.machineAt(address);
   return machine?.powered === true && machine.ssh ? machine : undefined;
@@ -59,11 +59,11 @@ async function orUnknown<T extends object>(answer: Promise<T | Unreachable>): Pr
   return isReachable<T>(facts) ? facts : { unknown: facts.unreachable };
 }
 
-/** `oc` on a master talks to that master's own API. */
+/** `oc` on a master connects to that master's own API, so the query fails if that API is down. */
 const throughApi = <T>(cluster: Cluster, host: Host, read: () => T): Promise<T | Unreachable> =>
   onHost(cluster, host, (machine) => (cluster.serves(machine) ? read() : { unreachable: "connection refused" }));
 
-/** Only a machine that has /etc/hosts is searched, since the search would slow down every other story. */
+/** Searches only machines that have an /etc/hosts, because the search would slow down all other scenarios. */
 const mentionsOn = ({ files }: Machine, retiring: readonly SearchedHost[]): FileMention[] =>
   Object.entries(hostsFilePath in files ? files : {}).flatMap(([path, { text }]) =>
     retiring.flatMap(({ name, words }) => {
@@ -72,7 +72,7 @@ const mentionsOn = ({ files }: Machine, retiring: readonly SearchedHost[]): File
     }),
   );
 
-/** master-config.yaml stands for all credentials. */
+/** In the model, master-config.yaml represents all credentials. */
 export function credentialFactsOn({ files }: Machine, table: readonly Credential[]): CredentialFacts {
   const path = masterPaths.masterConfig;
   const of = path in files ? table.find((credential) => credential.files?.includes(path)) : undefined;
@@ -231,7 +231,7 @@ const factsOfFile = (file: InventoryFileFacts): InventoryFacts => ({
   texts: new InventoryTexts([file], parsedInventory(`${file.path}\n${file.text}`)),
 });
 
-/** The inventory is one file, wherever the configuration says it is. */
+/** The simulated inventory is always a single file, at whatever path is configured. */
 const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
   inventory: (_machine, path) => Promise.resolve(factsOfFile(fileFacts(path, inventory.text))),
   inventoryCopies: (_machine, facts) => {

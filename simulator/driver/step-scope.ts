@@ -1,4 +1,4 @@
-/** What a simulated step works with. */
+/** The cluster, context and helper methods that are passed to a simulated step. */
 import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../providers/engine/model/identity.ts";
@@ -14,7 +14,7 @@ import { noAnswer, reachableAt } from "./probes.ts";
 export class StepScope {
   readonly cluster: Cluster;
   readonly context: StepContext;
-  /** Marks a point between two effects of a step. A run can be interrupted there, and then this throws. */
+  /** Marks a point between two effects of a step. It throws if the run is to be interrupted at this point. */
   readonly checkpoint: () => void;
 
   constructor(cluster: Cluster, context: StepContext, checkpoint: () => void) {
@@ -23,19 +23,19 @@ export class StepScope {
     this.checkpoint = checkpoint;
   }
 
-  /** Whichever machine answers at the host's declared address. @throws RemoteError if none does */
+  /** Returns the machine that answers at the host's declared address. @throws RemoteError if none does */
   connect(host: string): Machine {
     const machine = reachableAt(this.cluster, remoteHostOf(this.context, host).address);
     if (machine) return machine;
     throw new RemoteError({ host, what: "connecting", outcome: "not-done", seen: noAnswer(host) });
   }
 
-  /** @throws Error unless `oc` works on that master */
+  /** @throws Error if the API of that master is not ready */
   requireApi(host: string): void {
     if (!this.cluster.serves(this.connect(host))) throw new Error(`${host}: oc: connection refused`);
   }
 
-  /** The Node that `oc` is given for a declared name. */
+  /** Finds the Node of a declared host, as `oc` on the step's host would. */
   findNode(step: { readonly host: string; readonly node: string }): Node | undefined {
     this.requireApi(step.host);
     return this.cluster.findNode(nodeNameOf(step.node, this.context.change));
@@ -59,7 +59,7 @@ export class StepScope {
   }
 }
 
-/** How each of these kinds of steps changes the model. An object that is returned goes into the outputs. */
+/** The simulated implementation of each given kind of step. A returned object becomes part of the outputs. */
 export type SimulatedSteps<Kind extends keyof Steps> = {
   readonly [K in Kind]: (scope: StepScope, step: Step<K>) => unknown;
 };

@@ -1,4 +1,4 @@
-/** Invariant 6: an administrator who does what a refusal says, and nothing else, gets to a change that is accepted. */
+/** Checks invariant 6: an administrator who only follows the advice in refusals reaches a change that is accepted. */
 import type { Refusal } from "../../providers/formats/text/refusal.ts";
 import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
 import { setPower } from "../model/install.ts";
@@ -34,7 +34,7 @@ function revertLine({ accepted }: RefusedRun, name: string): Move {
   });
 }
 
-/** With the line that the refusal quotes, or else with the one that it had. */
+/** Declares the host with the entry that the refusal quotes, or else with its previous entry. */
 function declare(situation: RefusedRun, name: string): Move | undefined {
   const { stack, accepted, message } = situation;
   const address = new RegExp(`\`${name}: \\{ address: ([\\d.]+) \\}`).exec(message)?.[1];
@@ -51,7 +51,7 @@ function declare(situation: RefusedRun, name: string): Move | undefined {
   return isNew ? move("declare", name, (trial) => trial.putLine(name)) : undefined;
 }
 
-/** What a refusal's words tell the administrator to do about a host that it names. */
+/** Maps the wording of a refusal to the action that it advises for each host that it mentions. */
 const advice: readonly (readonly [says: RegExp, moveFor: (situation: RefusedRun, name: string) => Move | undefined])[] =
   [
     [
@@ -89,14 +89,14 @@ const advice: readonly (readonly [says: RegExp, moveFor: (situation: RefusedRun,
     [/`(?:pulumi )?destroy`/, () => move("destroy", "the stack", (stack) => stack.restoreState())],
   ];
 
-/** Reasons are to be fixed in their order, so only the first one's advice is taken, with the risks of all. */
+/** Refusals are meant to be fixed in order, so this uses the advice of only the first, but the risks of all. */
 function movesFor(stack: Stack, accepted: StackConfig, reasons: readonly Refusal[]): Move[] {
   const risks = reasons.flatMap((reason) => reason.risks).filter((risk) => !stack.config.acknowledge.includes(risk));
   const message = reasons[0]?.message ?? "";
   const named = [...new Set(message.match(/[\w-]+\.example\.com/g))];
   const accept = (trial: Stack): void => {
     trial.acknowledge(...trial.config.acknowledge, ...new Set(risks));
-    // `host-gone` is "for a machine that is off for good"
+    // The refusal says that `host-gone` is for a machine that is permanently off, so power it off.
     for (const machine of trial.cluster.machines)
       if (!machine.ssh && risks.includes(`host-gone:${machine.name}`)) setPower(trial.cluster, machine, false);
   };
@@ -108,23 +108,23 @@ function movesFor(stack: Stack, accepted: StackConfig, reasons: readonly Refusal
   ];
 }
 
-/** Everything that a move can change, whatever the order of the lines. */
+/** Serializes everything that a move can change, ignoring the order of the configuration's entries. */
 function fingerprint({ config, state, cluster }: Stack): string {
   const lines = hostLists.map((list) => Object.entries(linesOf(config, list)).sort());
   const silent = cluster.machines.filter(({ powered, ssh }) => !powered || !ssh).map(({ address }) => address);
   return JSON.stringify([lines, config.acknowledge.toSorted(), silent, state.settings === undefined]);
 }
 
-/** More trials than this count as undecided. */
+/** If the search needs more trials than this, its result is "undecided". */
 const mostTrials = 30;
 
 export type WayOut =
   | { readonly moves: readonly Move[] }
-  /** Some advice is work that the model cannot do, such as running a playbook. */
+  /** Some advice cannot be simulated, such as running a playbook. */
   | { readonly undecided: true }
   | { readonly violation: Violation };
 
-/** Searches breadth first through everything that the refusals advise. */
+/** Tries all sequences of advised actions, breadth-first, until Preflight accepts the change. */
 export async function findWayOut(start: Stack, accepted: StackConfig, reasons: readonly Refusal[]): Promise<WayOut> {
   const seen = new Set([fingerprint(start)]);
   const queue = [{ stack: start, reasons, moves: [] as readonly Move[] }];

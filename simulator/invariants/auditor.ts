@@ -1,6 +1,6 @@
 /**
- * Checks invariants 1, 2, 3 and the second half of 5. It knows what the administrator asked for from the configurations
- * alone, and what happened from the model alone: it never reads the product's state or its decisions.
+ * Checks invariants 1, 2, 3 and the second half of 5 (see violation.ts). It takes the administrator's intent only from
+ * the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
 import type { Step } from "../../providers/engine/model/step.ts";
 import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
@@ -12,22 +12,22 @@ import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isR
 import { type Part, type PartKind, balancerOfPart, kindOfPart, partsOf } from "./parts.ts";
 import type { Violation } from "./violation.ts";
 
-/** `member`: a master's line without `etcd: false`, or a line in `etcd.hosts`. */
+/** `member` means a declared etcd member: a master without `etcd: false`, or an entry of `etcd.hosts`. */
 type DeclaredRole = HostList | "member";
 
-/** What is remembered about one installation between runs. */
+/** What the auditor remembers about one installation of a machine between runs. */
 interface History {
-  /** The roles that it was ever declared with. */
+  /** All roles with which the machine was ever declared. */
   everDeclared: DeclaredRole[];
-  /** The roles that it has had since a successful `up`: nothing is asked for them any more. */
+  /** The roles that are unchanged since a successful `up`, so that no work is pending for them. */
   settled: DeclaredRole[];
-  /** What runs have turned off, and nobody has turned on again. */
+  /** The parts that a run has turned off and that have not been turned on again. */
   turnedOff: Part[];
-  /** Those of `turnedOff` that the state may not know of, because it was lost or replaced since. */
+  /** The parts in `turnedOff` that the state may not record, because the state was lost or replaced afterwards. */
   forgotten: Part[];
-  /** Its lines have changed, and no `up` has succeeded since. */
+  /** Whether the machine's configuration entries have changed since the last successful `up`. */
   isChanging: boolean;
-  /** It was declared as a load balancer and as a master or node at once, so either line can go without the other. */
+  /** Whether it was ever declared both as a load balancer and as a master or node. Each entry can be deleted alone. */
   hadSharedBalancer?: boolean;
 }
 
@@ -35,7 +35,7 @@ export type Histories = Record<number, History>;
 
 const memberParts: readonly PartKind[] = ["etcd", "member", "etcd group"];
 
-/** A line means the machine at its address, unless it has another machine's name. */
+/** An entry refers to the machine at its address, unless the entry has the name of another machine. */
 function declaredRoles(cluster: Cluster, config: StackConfig, machine: Machine): DeclaredRole[] {
   return hostLists.flatMap((list) =>
     Object.entries(linesOf(config, list)).flatMap(([name, { address, etcd }]): DeclaredRole[] => {
@@ -49,7 +49,7 @@ function declaredRoles(cluster: Cluster, config: StackConfig, machine: Machine):
   );
 }
 
-/** One machine during one run. */
+/** Tracks one machine during one run. */
 class Watched {
   readonly machine: Machine;
   readonly declared: readonly DeclaredRole[];
@@ -77,7 +77,7 @@ class Watched {
     this.history = history;
   }
 
-  /** The roles for which the machine needs this part. */
+  /** Returns the roles for which the machine needs this part. */
   #rolesNeeding(kind: PartKind): DeclaredRole[] {
     if (kind === "lb group") return ["loadBalancers"];
     if (memberParts.includes(kind)) return ["member"];
@@ -88,7 +88,7 @@ class Watched {
     return this.#rolesNeeding(kind).some((role) => this.declared.includes(role));
   }
 
-  /** A retirement has got as far as its member or its inventory line, and no return has finished since. */
+  /** Whether a retirement has removed its etcd member or its inventory line, and no return has finished since. */
   get isRetired(): boolean {
     const { turnedOff, settled } = this.history;
     return (
@@ -96,14 +96,14 @@ class Watched {
     );
   }
 
-  /** Its line was deleted, or has got `etcd: false`. */
+  /** The machine may lose a part if its configuration entry was deleted or now has `etcd: false`. */
   mayLose(kind: PartKind, retireNodes: boolean): boolean {
     const { everDeclared } = this.history;
     const isReleased = everDeclared.some((role) => role !== "loadBalancers" && (role !== "nodes" || retireNodes));
     return isReleased && !this.needs(kind);
   }
 
-  /** Its line is new or back, or it is a new machine, and no `up` has succeeded since. */
+  /** The machine may gain a part if it or its entry is new, or the entry was restored, and no `up` has succeeded since. */
   mayGain(part: Part): boolean {
     const roles = this.#rolesNeeding(kindOfPart(part)).filter((role) => this.declared.includes(role));
     return roles.some((role) => !this.history.settled.includes(role) || this.history.turnedOff.includes(part));
@@ -117,7 +117,7 @@ export class Auditor {
   readonly #watched: readonly Watched[];
   #hadQuorum: boolean;
 
-  /** @param histories are updated in place */
+  /** @param histories the history of each machine, which is updated in place */
   constructor(cluster: Cluster, config: StackConfig, histories: Histories) {
     this.#cluster = cluster;
     this.#config = config;
@@ -125,7 +125,7 @@ export class Auditor {
     this.#hadQuorum = cluster.hasQuorum;
   }
 
-  /** Compares the cluster with what it was before this effect of the step. */
+  /** Compares the cluster with its state before this effect of the step. */
   afterEffect(step: Step): void {
     const { hasQuorum } = this.#cluster;
     if (this.#hadQuorum && !hasQuorum && !isQuorumRiskAccepted(this.#config, step))
@@ -172,7 +172,7 @@ export class Auditor {
     return Object.values(exceptions).some((applies) => applies(effect));
   }
 
-  /** After a whole, successful `up`. @param pages what it has printed */
+  /** Called after a successful `up` without `--target`. @param pages the output of that run */
   afterSuccess(pages: string): void {
     for (const watched of this.#watched) {
       const { history, machine } = watched;
@@ -180,14 +180,14 @@ export class Auditor {
         history.forgotten.includes(part) && isReportedMissing(part, machine.name, pages);
       history.turnedOff = history.turnedOff.filter((part) => !isReported(part) && !this.#isAtUndeclaredBalancer(part));
       Object.assign(watched.history, { settled: [...watched.declared], isChanging: false });
-      // A node whose line is put back stays as it is; the plan lists what to undo.
+      // Restoring a node's entry does not restore the node. The plan only lists what to undo manually.
       if (!watched.declared.includes("masters")) continue;
       for (const kind of new Set(watched.history.turnedOff.map(kindOfPart)))
         if (watched.needs(kind)) this.#report(5, `a declared master is left without its ${kind}`, watched);
     }
   }
 
-  /** No run edits a load balancer that has no line. */
+  /** A run never edits a load balancer that is not declared. */
   #isAtUndeclaredBalancer(part: Part): boolean {
     const balancer = balancerOfPart(part);
     return balancer !== undefined && !(balancer in linesOf(this.#config, "loadBalancers"));

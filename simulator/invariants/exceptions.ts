@@ -1,33 +1,33 @@
-/** Acknowledged risks and documented behaviour that the invariants would otherwise report. */
+/** Exceptions to the invariants, for acknowledged risks and documented behaviour. */
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { StackConfig } from "../config.ts";
 import { type Part, type PartKind, balancerOfPart, kindOfPart } from "./parts.ts";
 
-/** A host has lost or gained a part. */
+/** Describes how a host lost or gained a part (see parts.ts). */
 interface Effect {
   readonly kind: PartKind;
   readonly step: Step["do"];
-  /** The host's lines say that it has this part. `etcd: false` says that it has no member. */
+  /** Whether the configuration requires this part. For example, `etcd: false` means that no member is required. */
   readonly isNeeded: boolean;
   readonly hasMember: boolean;
-  /** A retirement has removed its member or its line in [masters], and no return has finished since. */
+  /** Whether a retirement has removed its etcd member or its line in [masters], and no return has finished since. */
   readonly isRetired: boolean;
-  /** It has no line, it is off, and `host-gone` is acknowledged for it. */
+  /** Whether the host is undeclared, powered off, and acknowledged with `host-gone`. */
   readonly isUndeclaredAndGone: boolean;
-  /** The lines of some host have changed since the last successful `up`. */
+  /** Whether the configuration entry of any host has changed since the last successful `up`. */
   readonly isChangeOpen: boolean;
 }
 
-/** Each with its reason. */
+/** Each key explains why the effects that its predicate matches are allowed. */
 export type Exceptions = Readonly<Record<string, (effect: Effect) => boolean>>;
 
 const listings: readonly PartKind[] = ["server line", "traffic", "etcd group", "lb group", "inventory group"];
 
-/** Invariant 1: with `second-member`, etcd has no quorum until the second member has started. */
+/** An exception to invariant 1. With `second-member`, etcd has no quorum until the second member has started. */
 export const isQuorumRiskAccepted = ({ acknowledge }: StackConfig, step: Step): boolean =>
   step.do === "join-member" && acknowledge.includes("second-member");
 
-/** Invariant 2. */
+/** Exceptions to invariant 2. */
 export const allowedLosses: Exceptions = {
   "a master gets no traffic while its API restarts or is not ready; invariant 5 checks that it is put back": ({
     kind,
@@ -46,7 +46,7 @@ export const allowedLosses: Exceptions = {
   }) => (kind === "API" || kind === "controllers") && isRetired,
 };
 
-/** Invariant 3. */
+/** Exceptions to invariant 3. */
 export const allowedGains: Exceptions = {
   "drift repair: a declared master's lost lines are put back": ({ kind, step, isNeeded }) =>
     listings.includes(kind) && isNeeded && step !== "put-back",
@@ -59,11 +59,11 @@ export const allowedGains: Exceptions = {
     listings.includes(kind) && !["balance", "put-back", "edit-inventory"].includes(step),
 };
 
-/** Invariant 4: after a lost answer, the last part of an API's restart is planned as a step of its own. */
+/** An exception to invariant 4. After a lost connection, the end of an API restart is planned as a separate step. */
 export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =>
   step.do === "put-back" && shown.some((other) => other.do === "restart-master" && other.host === step.node.name);
 
-/** Invariant 5: without the state, a missing part may be an administrator's doing, so reporting it is enough. */
+/** An exception to invariant 5. If the state was lost, an administrator may have removed the part, so a report suffices. */
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {
   const reports: Partial<Record<PartKind, string>> = {
     controllers: `the controllers of ${host} are disabled`,

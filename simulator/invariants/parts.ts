@@ -1,4 +1,7 @@
-/** What each machine is and does in the cluster, read from the model alone. Invariants compare this around each effect. */
+/**
+ * Lists a machine's "parts": the components that it runs and the places where it is registered. They are read only from
+ * the model, and the invariants compare them before and after each effect of a step.
+ */
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled, nodeUnit, textOf } from "../model/machine.ts";
@@ -22,7 +25,7 @@ export type PartKind =
   | "lb group"
   | "inventory group";
 
-/** A kind, and after a colon where: `server line:lb-0.example.com 8443`. */
+/** A kind of part, optionally followed by a colon and its location, e.g. `server line:lb-0.example.com 8443`. */
 export type Part = PartKind | `${PartKind}:${string}`;
 
 export const kindOfPart = (part: Part): PartKind => part.replace(/:.*/, "") as PartKind;
@@ -31,7 +34,7 @@ export const balancerOfPart = (part: Part): string | undefined => /^(?:server li
 
 const watchedGroups = ["masters", "nodes", "routers", "staging"];
 
-/** A line at the machine's address is its own only if the machine has a server for that port. */
+/** A server line with the machine's address counts as its part only if the machine serves that port. */
 function* poolParts(cluster: Cluster, machine: Machine): Generator<Part> {
   const isMaster = machine.manifests["apiserver.yaml"] !== undefined;
   for (const balancer of cluster.balancers)
@@ -46,7 +49,7 @@ export function partsOf(cluster: Cluster, machine: Machine): Set<Part> {
   const { name, manifests, services } = machine;
   const found = cluster.findNode(name);
   const node = found?.machine === machine.id && found.address === machine.address ? found : undefined;
-  // the lines of a lost machine are not those of the empty one that has its name
+  // The inventory lines of a lost machine do not belong to an empty replacement with the same name.
   const isListedIn = (group: string): boolean =>
     (nodeUnit in services || "etcd" in services || machine.otherPorts.length > 0) &&
     cluster.inventoryGroup(group).includes(name);

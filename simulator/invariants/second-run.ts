@@ -1,14 +1,17 @@
-/** The invariants that need another `up`. It runs on a copy, because an idle `up` in between can hide a fault. */
+/** Checks the invariants that need a second `up`. It runs on a copy, since an extra `up` could hide a later bug. */
 import { describeStep } from "../describe.ts";
 import type { Run, Stack } from "../stack.ts";
 import type { Violation } from "./violation.ts";
 
 const firstLine = (text: string): string => text.split("\n", 1)[0] ?? "";
 
-/** The plan says that an adoption, a restart or an edit of lists waits for the next run, because a master is restored or the cluster is adopted first. */
+/**
+ * Checks whether the plan postpones work (an adoption, a restart or an edit of lists) to the next run. That happens
+ * when a master must be restored, or the cluster adopted, first.
+ */
 export const announcesSecondRun = ({ plan }: Run): boolean => /again\s+afterwards/.test(plan);
 
-/** Invariant 5, after a successful `up`. */
+/** Checks invariant 5 after a successful `up`: a second run must have nothing to do. */
 export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
   const { reasons, refusal, steps, actions } = await stack.copy().up({ skipPreview: true });
   if (refusal !== "")
@@ -20,7 +23,7 @@ export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
   return [{ invariant: 5, kind, detail: (actions.length > 0 ? actions : steps.map(describeStep)).join(", ") }];
 }
 
-/** Invariant 6, after an `up` that failed without an injected fault: every such failure advises running `up` again. */
+/** Checks invariant 6 after an `up` that failed without an injected fault. Such errors advise a retry, so it must help. */
 export async function checkRetryHelps(stack: Stack, failed: Run): Promise<Violation[]> {
   const again = await stack.copy().up({ skipPreview: true });
   const resourceOf = ({ error }: Run): string => error.split(/[ :]/, 1)[0] ?? "";

@@ -1,4 +1,4 @@
-/** What must hold after every run. */
+/** The invariants that must hold after every run. */
 export const invariants = {
   1: "Quorum was never at risk.",
   2: "Nothing that is declared, or belongs to somebody else, was drained, stopped or removed.",
@@ -10,7 +10,7 @@ export const invariants = {
 
 export interface Violation {
   readonly invariant: keyof typeof invariants;
-  /** What went wrong, without names: violations with the same text are one class. */
+  /** What went wrong, without host names, so that violations with the same text form one class. */
   readonly kind: string;
   readonly detail: string;
 }

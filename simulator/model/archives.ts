@@ -1,4 +1,4 @@
-/** The backups on the machine that runs pulumi. The product's own retention rules decide which ones expire. */
+/** Simulates the backups on the machine that runs pulumi. The product's own retention rules decide which expire. */
 import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
 import { expiredBackups } from "../../providers/backup/retention.ts";
 import { isCompleteSet } from "../../providers/backup/sets.ts";
@@ -13,11 +13,11 @@ export interface BackupOrder {
   /** The host's declared name. */
   readonly host: string;
   readonly folder: string;
-  /** `<date>-<time>-<id>` */
+  /** The name of the backup set, as `<date>-<time>-<id>`. */
   readonly set: string;
 }
 
-/** A run takes each backup once. */
+/** Taking the same backup again in one run replaces the earlier archive. */
 export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, folder, set }: BackupOrder): Archive {
   const { path } = backupPlace(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
   const takenAt = new Date(cluster.tick() * 1000).toISOString();
@@ -39,7 +39,7 @@ export function pruneArchives(cluster: Cluster, current: string, keep: number, o
   cluster.archives = cluster.archives.filter((archive) => !expired.includes(archive));
 }
 
-/** What `openshift-masters backup` does from cron: one set of the hosts that are in service. */
+/** Simulates `openshift-masters backup` from cron, which takes one backup set of the hosts in service. */
 export function takeNightlyBackup(cluster: Cluster, folder: string, keep: number): void {
   const time = new Date(cluster.tick() * 1000).toISOString().replaceAll(/[-:]/g, "");
   const set = `${time.slice(0, 8)}-${time.slice(9, 15)}-${cluster.newId().slice(0, 6)}`;
@@ -61,7 +61,7 @@ export const backupRecordOf = ({ archive, takenAt, content }: Archive): BackupRe
   takenAt,
 });
 
-/** The archives of a master that have its master-config.yaml, and so its credentials; the newest first. */
+/** Returns a master's archives that contain master-config.yaml, and therefore its credentials, newest first. */
 export const completeArchivesOf = ({ archives }: Cluster, name: string): Archive[] =>
   archives.filter(
     ({ kind, host, content }) => kind === "master" && host === name && masterPaths.masterConfig in content.files,

@@ -1,4 +1,4 @@
-/** The state of a simulated site, and what follows from it: quorum, readiness, and which processes run. */
+/** The state of a simulated cluster, and what is derived from it: quorum, readiness, and the running processes. */
 import { createHash } from "node:crypto";
 import type { BackupCopy } from "../../providers/backup/retention.ts";
 import type { CapacityPod, ServiceSelector } from "../../providers/cluster/api/capacity-facts.ts";
@@ -38,16 +38,16 @@ export interface Archive extends BackupCopy {
 
 export interface InventoryState {
   text: string;
-  /** The newest first. */
+  /** The backup copies made by earlier edits, newest first. */
   keptCopies: KeptCopy[];
-  /** Its committed text, if it is in git. */
+  /** The committed text, if the inventory is in git. */
   committed?: string;
 }
 
 export interface JournalEntry {
   readonly subject: RunSubject;
   readonly steps: Pick<StepBegins, "resource" | "does" | "host">[];
-  /** A resource failed, or was killed. */
+  /** Set if a resource failed or was killed. */
   hasFailed?: true;
 }
 
@@ -55,14 +55,14 @@ export const masterRoleLabel = "node-role.kubernetes.io/master=true";
 export const etcdClusterId = "cdf818194e3a8c32";
 
 export class Cluster {
-  /** Seconds since the epoch. Only steps, waits and stories advance it. */
+  /** The simulated time in seconds since the epoch. Only steps, waits and scenarios advance it. */
   now = Date.UTC(2026, 0, 5, 20) / 1000;
-  /** At most one for each address. */
+  /** There is at most one machine for each address. */
   machines: Machine[] = [];
   members: ListedMember[] = [];
   /** The id of etcd's leader. */
   leader = "";
-  /** The master that renewed the controllers' leases last. */
+  /** The master that last renewed the controllers' leases. */
   leaseHolder = "";
   nodes: Node[] = [];
   pods: CapacityPod[] = [];
@@ -70,23 +70,23 @@ export class Cluster {
   volumes: PersistentVolume[] = [];
   /** The addresses of GlusterFS servers, by the `namespace/name` of their Endpoints. */
   glusterEndpoints: ServerAddresses["endpoints"] = new Map();
-  /** The addresses of names that only DNS knows. */
+  /** The addresses of DNS names that are not the name of a machine. */
   aliases: ServerAddresses["resolved"] = new Map();
   services: ServiceSelector[] = [];
   /** The projects that have egress IPs. */
   projects: EgressProject[] = [];
-  /** Certificate requests that nobody has approved. */
+  /** The certificate signing requests that have not been approved. */
   pendingRequests: PendingRequest[] = [];
   inventory: InventoryState = { text: emptyInventory, keptCopies: [] };
   /** The backups on the machine that runs pulumi, the newest first. */
   archives: Archive[] = [];
-  /** The runs that changed something, by their ids, the oldest first. */
+  /** The runs that changed something, keyed by run id, oldest first. */
   journal: Record<string, JournalEntry> = {};
   usesFlannel = true;
   usesSdn = false;
   /** Every host name that was ever in use. */
   usedNames: string[] = [];
-  /** Makes ids unique. */
+  /** A counter that makes ids unique. */
   serial = 0;
 
   /** @param data the fields of a cluster, without its methods */
@@ -104,13 +104,13 @@ export class Cluster {
     return (this.now += seconds);
   }
 
-  /** 32 hexadecimal digits that were never used before. */
+  /** Returns a new unique id of 32 hex digits. */
   newId(): string {
     this.serial += 1;
     return `a${createHash("md5").update(String(this.serial)).digest("hex").slice(1)}`;
   }
 
-  /** A machine with only an operating system. It takes the place of any machine at that address. */
+  /** Adds a machine with only an operating system. It replaces any machine at that address. */
   addMachine(name: string, address: string, id = this.newId()): Machine {
     this.serial += 1;
     const machine: Machine = {
@@ -137,7 +137,7 @@ export class Cluster {
     return this.machines.find((machine) => machine.address === address);
   }
 
-  /** The newest machine of that name. */
+  /** Returns the newest machine with that name. */
   findMachine(name: string): Machine | undefined {
     return this.machines.findLast((machine) => machine.name === name);
   }
@@ -162,12 +162,12 @@ export class Cluster {
     return parseGroups(this.inventory.text)[name] ?? [];
   }
 
-  /** The listed member whose data the machine has. */
+  /** Returns the etcd member whose data is on the machine, if it is still in the member list. */
   memberOn({ etcdData }: Machine): ListedMember | undefined {
     return etcdData?.cluster === etcdClusterId ? this.members.find(({ id }) => id === etcdData.member) : undefined;
   }
 
-  /** The machines whose members take part in the cluster. */
+  /** The machines that run a healthy member of the etcd cluster. */
   get voters(): Machine[] {
     return this.machines.filter(
       (machine) => isStarted(machine, "etcd.yaml") && machine.etcdFault === undefined && this.memberOn(machine),
@@ -178,7 +178,7 @@ export class Cluster {
     return this.voters.length > this.members.length / 2;
   }
 
-  /** The masters whose API is ready: it runs, and one of the endpoints that it knows belongs to a quorum. */
+  /** The masters whose API is ready, meaning that it runs and can reach an etcd member that has quorum. */
   get servingMasters(): Machine[] {
     const reachable = this.hasQuorum ? this.voters.flatMap(({ name, address }) => [name, address]) : [];
     return this.machines.filter(
@@ -226,7 +226,7 @@ export class Cluster {
     this.settle();
   }
 
-  /** Moves a manifest into the static pods' folder, or out of it. */
+  /** Moves a manifest into or out of the static pod folder. */
   setManifest(machine: Machine, component: Component, state: "enabled" | "disabled"): void {
     if (machine.manifests[component] === undefined) throw new Error(`${machine.name} has no ${component}`);
     machine.manifests[component] = state;
@@ -238,7 +238,7 @@ export class Cluster {
     this.settle();
   }
 
-  /** As `etcdctl member add`: it counts for the quorum at once, and has no name until it starts. */
+  /** Simulates `etcdctl member add`. The member counts for quorum immediately, and has no name until it starts. */
   addMember(peerURLs: readonly string[]): void {
     const id = this.newId().slice(0, 16);
     this.members.push({ id, name: "", peerURLs: [...peerURLs], clientURLs: [], started: false, learner: false });
@@ -250,7 +250,7 @@ export class Cluster {
     this.settle();
   }
 
-  /** Its pods are rescheduled. A running kubelet does not register again until it is restarted. */
+  /** The Node's pods are rescheduled. A running kubelet does not register again until it is restarted. */
   deleteNode(name: string): void {
     this.nodes = this.nodes.filter((node) => node.name !== name);
     this.pods = this.pods.flatMap((pod) => (pod.node !== name ? [pod] : canMove(pod) ? [{ ...pod, node: "" }] : []));
@@ -269,7 +269,7 @@ export class Cluster {
     if (candidates.length > 0) schedulePods(this);
   }
 
-  /** A kubelet takes over the Node of its name, if there is one. */
+  /** A kubelet takes over an existing Node with the same name, or else creates one. */
   #registerNode({ name, address, id, manifests }: Machine): void {
     const existing = this.findNode(name);
     const role = manifests["apiserver.yaml"] === undefined ? `role=${name.replace(/-\d+.*/, "")}` : masterRoleLabel;
@@ -292,7 +292,7 @@ export class Cluster {
     }
   }
 
-  /** Etcd exits if its member was removed. Without data it starts only as a new member that was added for it. */
+  /** etcd exits if its member was removed. Without data, it starts only if a new member was added for this machine. */
   #canRunEtcd(machine: Machine): boolean {
     if (machine.etcdFault === "crashes") return false;
     if (machine.etcdData !== undefined)
@@ -306,7 +306,7 @@ export class Cluster {
     return true;
   }
 
-  /** The member starts for the first time, on this machine. */
+  /** Starts the member for the first time, on this machine. */
   bootstrap(machine: Machine, id: string): void {
     const started = { name: machine.name, clientURLs: [`https://${machine.address}:2379`], started: true };
     this.members = this.members.map((member) => (member.id === id ? { ...member, ...started } : member));

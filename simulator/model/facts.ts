@@ -1,4 +1,4 @@
-/** What a simulated machine, and the cluster's API, report about themselves. */
+/** Builds the facts that probes would collect from a simulated machine and from the cluster's API. */
 import type { EgressFacts } from "../../providers/cluster/api/egress.ts";
 import type { ClusterFacts, PodFacts } from "../../providers/cluster/api/facts.ts";
 import type { SdnFacts } from "../../providers/cluster/api/sdn.ts";
@@ -126,7 +126,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
   };
 }
 
-/** As `show stat` reports the loaded configuration. A TCP check only tells whether the port is open. */
+/** Simulates `show stat` for the loaded configuration. A TCP check only tests whether the port is open. */
 export function serverStatsOf(cluster: Cluster, { haproxy }: Machine): ServerStats[] {
   return parseServers(haproxy?.loaded ?? "").map(({ section, server, host, port = 0, disabled }) => {
     const isOut = disabled || haproxy?.maintenance.includes(host) === true;
@@ -177,7 +177,7 @@ const podFactsOn = (cluster: Cluster, node: string): PodFacts[] =>
     phase: "Running",
   }));
 
-/** @param nodes the declared name of each host whose pods are listed → the name of its Node */
+/** @param nodes maps the declared name of each host whose pods are wanted to the name of its Node */
 export const clusterFactsOf = (cluster: Cluster, nodes: Readonly<Record<string, string>>): ClusterFacts => ({
   nodes: cluster.nodes.map((node) => ({
     ...node,

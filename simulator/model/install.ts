@@ -1,4 +1,4 @@
-/** What openshift-ansible, a cloud and an administrator do to a simulated cluster, outside the product. */
+/** Simulates changes that are made outside the product: by openshift-ansible, a cloud provider or an administrator. */
 import { apiCertificatePath, etcdCertificatePaths } from "../../providers/cluster/master/certificates.ts";
 import type { AuthorityFacts } from "../../providers/cluster/master/facts.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -10,7 +10,7 @@ import { type Machine, components, isStarted, nodeUnit, peerUrlOf, textOf } from
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
 
-/** Names and addresses are those of the lab. */
+/** The host names and addresses match those of the lab. */
 const numbered =
   (role: string, lastOctet: (n: number) => number) =>
   (n: number): texts.NamedHost => ({ name: `${role}-${n}${texts.siteDomain}`, address: `192.168.55.${lastOctet(n)}` });
@@ -24,21 +24,21 @@ export const site = {
 };
 
 export interface ClusterShape {
-  /** Default: 4. */
+  /** The number of masters. The default is 4. */
   readonly masters?: number;
-  /** The hosts that have an etcd member. Default: the masters. */
+  /** The hosts that have an etcd member. The default is the masters. */
   readonly members?: readonly texts.NamedHost[];
-  /** Compute nodes, each with one pod. Default: 1. */
+  /** The number of compute nodes, each with one pod. The default is 1. */
   readonly nodes?: number;
-  /** Infrastructure nodes, each with a router behind the load balancers. Default: none. */
+  /** The number of infrastructure nodes, each with a router behind the load balancers. The default is 0. */
   readonly routers?: number;
-  /** Default: 2. The second one has an admin socket. */
+  /** The number of load balancers. The default is 2. The second one has an admin socket. */
   readonly balancers?: number;
-  /** Default: true. */
+  /** Whether the cluster uses flannel. The default is true, unless `sdn` is set. */
   readonly flannel?: boolean;
-  /** OpenShift SDN instead of flannel. Default: false. */
+  /** Whether the cluster uses OpenShift SDN instead of flannel. The default is false. */
   readonly sdn?: boolean;
-  /** Every host has all of them in /etc/hosts. Default: false. */
+  /** Whether every host lists all hosts in its /etc/hosts. The default is false. */
   readonly hostsFiles?: boolean;
 }
 
@@ -57,7 +57,7 @@ export const authorityOf = (name: keyof typeof serialPaths, serial: string): Aut
 const firstHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
   Array.from({ length: count }, (_, n) => host(n));
 
-/** A healthy cluster, a day after `deploy_cluster.yml`. */
+/** Creates a healthy cluster, as it is one day after `deploy_cluster.yml` ran. */
 export function installCluster(shape: ClusterShape = {}): Cluster {
   const cluster = new Cluster();
   cluster.usesFlannel = shape.flannel ?? shape.sdn !== true;
@@ -147,7 +147,7 @@ function installEtcd(cluster: Cluster, machine: Machine, members: readonly texts
   listInInventory(cluster, "etcd", machine.name);
 }
 
-/** Makes the machine a Node. */
+/** Starts the node services on the machine, so that it registers as a Node. */
 export function installNode(
   cluster: Cluster,
   machine: Machine,
@@ -168,7 +168,7 @@ export function reloadHaproxy(machine: Machine): void {
 export function installHaproxy(cluster: Cluster, machine: Machine, config: string): void {
   cluster.write(machine, texts.haproxyPath, config);
   reloadHaproxy(machine);
-  // the probes report only the control plane's ports
+  // The probes report only the control plane's ports, so other ports are not modeled.
   machine.otherPorts = config.includes("bind *:8443") ? [8443] : [];
   listInInventory(cluster, "lb", machine.name);
 }
@@ -186,7 +186,7 @@ const memberHosts = ({ members }: Cluster): texts.NamedHost[] =>
 
 const hostOfUrl = ([url = ""]: readonly string[]): string => new URL(url).hostname;
 
-/** The scale-up of a compute node, which gets a pod. @param id of a machine that is reused */
+/** Simulates the scale-up of a compute node, and gives it a pod. @param id the machine id, if a machine is reused */
 export function addNode(cluster: Cluster, { name, address }: texts.NamedHost, id?: string): Machine {
   const machine = cluster.addMachine(name, address, id);
   installNode(cluster, machine);
@@ -195,13 +195,13 @@ export function addNode(cluster: Cluster, { name, address }: texts.NamedHost, id
 }
 
 export interface ScaleUpOptions {
-  /** Of a machine that is reused. */
+  /** The machine id, if a machine is reused. */
   readonly id?: string | undefined;
-  /** Also adds it to the pools, and to the lists that the playbooks do not update on the other hosts. */
+  /** If true, the master is also added to the pools, and to the lists on other hosts that the playbooks skip. */
   readonly everywhere?: boolean;
 }
 
-/** The scale-ups of a master and its member. A Node and a member of that name are removed first. */
+/** Simulates the scale-up of a master and its etcd member. A Node or member with that name is removed first. */
 export function addMaster(cluster: Cluster, host: texts.NamedHost, { id, everywhere }: ScaleUpOptions = {}): Machine {
   const machine = cluster.addMachine(host.name, host.address, id);
   cluster.members = cluster.members.filter(({ name }) => name !== host.name);
@@ -213,7 +213,7 @@ export function addMaster(cluster: Cluster, host: texts.NamedHost, { id, everywh
   ];
   installMaster(cluster, machine, masters, members);
   installEtcd(cluster, machine, members);
-  // flannel gets the endpoints that the other masters have
+  // flannel gets the same endpoints as on the other masters, which do not include the new member.
   installNode(cluster, machine, members.slice(0, -1));
   for (const other of others) {
     writeMasterConfig(cluster, other, members, masters.length);
@@ -236,7 +236,7 @@ function completeScaleUp(cluster: Cluster, added: Machine, members: readonly tex
   editHaproxies(cluster, (text) => (text.includes(line) ? text : text.replace(/(?:.*:8443 check.*\n)+/, `$&${line}`)));
 }
 
-/** An empty machine with the needed packages takes the place of a lost one. */
+/** Replaces a lost machine with an empty one that has the required packages. */
 export function reinstall(cluster: Cluster, { name, address }: texts.NamedHost): Machine {
   const machine = cluster.addMachine(name, address);
   if (cluster.usesFlannel) machine.services.flanneld = { enabled: false, since: undefined };
@@ -244,7 +244,7 @@ export function reinstall(cluster: Cluster, { name, address }: texts.NamedHost):
   return machine;
 }
 
-/** A boot starts the enabled units, so a kubelet registers its Node again. */
+/** Booting starts the enabled units, so the kubelet registers its Node again. */
 export function setPower(cluster: Cluster, machine: Machine, powered: boolean): void {
   const boots = powered && !machine.powered;
   machine.powered = powered;
@@ -253,18 +253,18 @@ export function setPower(cluster: Cluster, machine: Machine, powered: boolean): 
   cluster.settle();
 }
 
-/** The cloud deletes a machine, and its controller deletes the Node. */
+/** Simulates a cloud provider that deletes a machine, after which its controller deletes the Node. */
 export function terminate(cluster: Cluster, machine: Machine): void {
   cluster.machines = cluster.machines.filter((other) => other !== machine);
   cluster.deleteNode(machine.name);
 }
 
-/** The member is removed with etcdctl. Its etcd exits, and is started again and again unless it is disabled. */
+/** Removes the member with etcdctl. Its etcd exits, and keeps restarting unless it is disabled. */
 export function removeMemberOf(cluster: Cluster, machine: Machine): void {
   cluster.removeMember(machine.etcdData?.member ?? "");
 }
 
-/** What an administrator does after a break-in, or before a disk fails. Pools and files still list the master. */
+/** Simulates a manual emergency removal, e.g. after a security breach. Pools and files still list the master. */
 export function takeOutOfService(cluster: Cluster, machine: Machine): void {
   removeMemberOf(cluster, machine);
   for (const component of components)

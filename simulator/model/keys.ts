@@ -1,4 +1,4 @@
-/** The keys and certificates that all masters share, and what the playbooks do to them. */
+/** The keys and certificates that all masters share, and how the playbooks change them. */
 import type { CertificateSummary } from "../../providers/cluster/master/certificate-summary.ts";
 import type { FileContents } from "../../providers/cluster/master/profile.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";

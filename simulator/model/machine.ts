@@ -5,7 +5,7 @@ import type { FileContents } from "../../providers/cluster/master/profile.ts";
 
 export const componentPorts = { "etcd.yaml": 2379, "apiserver.yaml": 8443, "controller.yaml": 8444 } as const;
 
-/** A control plane component, by the name of its static pod's manifest. */
+/** A control plane component, identified by the file name of its static pod manifest. */
 export type Component = keyof typeof componentPorts;
 export const components = Object.keys(componentPorts) as Component[];
 
@@ -14,7 +14,7 @@ export type Unit = typeof nodeUnit | "flanneld" | "etcd";
 
 export interface Service {
   enabled: boolean;
-  /** When it was started; undefined while it is stopped. All times are seconds since the epoch. */
+  /** The start time, or undefined while the service is stopped. All times are seconds since the epoch. */
   since: number | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface TextFile {
   modified: number;
 }
 
-/** The old text that a run keeps beside a file when it edits it. */
+/** The backup copy that a run leaves next to a file that it edits. */
 export interface KeptCopy {
   readonly path: string;
   readonly text: string;
@@ -31,56 +31,56 @@ export interface KeptCopy {
   readonly at: number;
 }
 
-/** What a master's backup holds. */
+/** The parts of a machine that a master's backup contains. */
 export interface MachineFiles {
   files: Record<string, TextFile>;
   manifests: Partial<Record<Component, "enabled" | "disabled">>;
-  /** The control plane's image in those manifests. */
+  /** The control plane image that the manifests use. */
   image: string;
   pki: Pick<MasterFacts, "authority" | "signers" | "trust" | "certificates">;
-  /** The files that masters are compared by, and the kubelet's certificates. */
+  /** The key files that are compared between masters, and the kubelet's certificates. */
   keys: FileContents;
 }
 
 export interface Haproxy {
   /** The configuration that the running process has read. */
   loaded: string;
-  /** Addresses that were disabled through the stats socket. A reload forgets them. */
+  /** The addresses that were disabled through the stats socket. A reload enables them again. */
   maintenance: string[];
 }
 
 export interface Machine extends MachineFiles {
-  /** Tells installations apart. A machine that is set up again gets a new one, even if it keeps its machine id. */
+  /** Identifies one installation. A reinstalled machine gets a new number, even if it keeps its machine id. */
   readonly installation: number;
   name: string;
   readonly address: string;
-  /** /etc/machine-id */
+  /** The content of /etc/machine-id. */
   id: string;
   powered: boolean;
-  /** False: it keeps working, but nobody can log in. */
+  /** If false, the machine keeps working but does not accept SSH logins. */
   ssh: boolean;
-  /** Default: 22. */
+  /** The default is 22. */
   sshPort?: number;
-  /** The newest first. */
+  /** The backup copies made by earlier edits, newest first. */
   keptCopies: KeptCopy[];
   services: Partial<Record<Unit, Service>>;
-  /** When each running component was started. */
+  /** The start time of each running component. */
   running: Partial<Record<Component, number | undefined>>;
   /** The etcd URLs that the API read when it started. */
   apiEndpoints: readonly string[];
-  /** Whose data is in /var/lib/etcd. */
+  /** The member and cluster to which the data in /var/lib/etcd belongs. */
   etcdData: { readonly member: string; readonly cluster: string; hash: string } | undefined;
   etcdFault?: "crashes" | "unhealthy" | undefined;
-  /** Its `sdn` pod does not start, as when its image cannot be pulled. */
+  /** If true, the machine's `sdn` pod does not start, as when its image cannot be pulled. */
   sdnFault?: boolean;
-  /** The lines of the file of finished operations. */
+  /** The lines of the file in which a master records finished operations. */
   finished?: readonly string[];
-  /** Ports of programs that have nothing to do with the cluster. */
+  /** The ports of programs that are unrelated to the cluster. */
   otherPorts: number[];
   haproxy?: Haproxy;
-  /** The id of every image, and the node package; default: those of the installation. */
+  /** Overrides the image id and the node package version, which default to those of the original installation. */
   versions?: { readonly imageId?: string; readonly nodePackage?: string };
-  /** Packages and images that a restored master would need. */
+  /** The packages and images that are missing for restoring a master on this machine. */
   lacks?: MachineLacks;
 }
 
@@ -101,7 +101,7 @@ export const isActive = (machine: Machine, unit: Unit): boolean =>
 export const isStarted = (machine: Machine | undefined, component: Component): boolean =>
   machine?.running[component] !== undefined;
 
-/** Etcd runs as a static pod on a master, and as a service on a host of its own. */
+/** etcd runs as a static pod on a master, and as a systemd service on a dedicated host. */
 export const isEtcdEnabled = (machine: Machine): boolean =>
   machine.manifests["etcd.yaml"] === "enabled" || machine.services.etcd?.enabled === true;
 

@@ -1,4 +1,4 @@
-/** The model's texts, read by the product's parsers. The same few texts are read thousands of times, so results are cached. */
+/** Parses the model's files with the product's parsers. Results are cached, as each text is read thousands of times. */
 import { memoizeRecent } from "../../providers/formats/collections.ts";
 import { type FileFacts, fileFromBytes } from "../../providers/formats/facts.ts";
 import { type FileEntry, HaproxyConfig, serverEntries } from "../../providers/formats/haproxy/edit.ts";
@@ -14,7 +14,7 @@ export const fileFacts = (path: string, text: string): FileFacts => ({ ...hashed
 export const parseHaproxy = memoizeRecent(cacheSize, (text) => new HaproxyConfig([fileFacts(haproxyPath, text)]));
 
 export interface PoolEntry extends FileEntry {
-  /** Its address without the port. */
+  /** The server's address without the port. */
   readonly host: string;
 }
 
@@ -22,7 +22,7 @@ export const parseServers = memoizeRecent(cacheSize, (text): readonly PoolEntry[
   serverEntries(parseHaproxy(text)).map((entry) => ({ ...entry, host: entry.address.replace(/:\d+$/, "") })),
 );
 
-/** The hosts of each inventory group. */
+/** Returns the hosts of each inventory group. */
 export const parseGroups = memoizeRecent(cacheSize, (text) =>
   inventoryGroups(readInventories([{ path: "hosts", text }])),
 );

@@ -68,7 +68,7 @@ ${hosts.map((host) => serverLine(host, port)).join("")}`;
 
 const apiBackend = "atomic-openshift-api";
 
-/** @param adminSocket servers can be disabled without a reload */
+/** @param adminSocket whether the stats socket has admin level, so that servers can be disabled without a reload */
 export const haproxyCfg = (masters: readonly NamedHost[], adminSocket: boolean): string => `global
     daemon
     stats socket /var/lib/haproxy/stats${adminSocket ? " mode 600 level admin expose-fd listeners" : ""}
@@ -101,13 +101,13 @@ openshift_release="3.11"
 [nodes]
 `;
 
-/** Adds a line at the end of a group, and the group if there is none. */
+/** Adds a line at the end of a group, and creates the group if it does not exist. */
 export function withInventoryLine(inventory: string, group: string, line: string): string {
   const [section] = new RegExp(`^\\[${group}\\]\\n(?:[^\\[\\n].*\\n)*`, "m").exec(inventory) ?? [];
   if (section === undefined) return `${inventory}\n[${group}]\n${line}\n`;
   return section.split("\n").includes(line) ? inventory : inventory.replace(section, () => `${section}${line}\n`);
 }
 
-/** The hosts of all etcd client URLs in a text. */
+/** Returns the hosts of all etcd client URLs in a text. */
 export const etcdEndpointsIn = (text: string): string[] =>
   [...text.matchAll(/https:\/\/([\w.-]+):2379/g)].map(([, host = ""]) => host);

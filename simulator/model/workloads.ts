@@ -10,15 +10,15 @@ import { shortName } from "./texts.ts";
 export interface Node {
   name: string;
   address: string;
-  /** The machine id that its kubelet reported last. */
+  /** The machine id that the Node's kubelet last reported. */
   machine: string;
   created: number;
   unschedulable: boolean;
   marks: NodeMarks;
   returned?: string;
-  /** Of its HostSubnet, which is deleted with the Node. */
+  /** The egress settings of the Node's HostSubnet, which is deleted together with the Node. */
   egress?: HostEgress;
-  /** Overrides what its kubelet would report. */
+  /** Overrides the readiness that the kubelet would report. */
   ready?: boolean;
 }
 
@@ -34,7 +34,7 @@ const labelsFrom = (pairs: readonly string[]): Labels =>
 
 export const nodeLabels = ({ marks }: Node): Labels => labelsFrom(marks.labels);
 
-/** A ready pod of an application that runs on compute nodes. */
+/** Creates a ready application pod that runs on compute nodes. */
 export const appPod = (app: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod => ({
   namespace: "demo",
   name: `${app}-${shortName(node)}`,
@@ -77,7 +77,7 @@ export const consolePod = (node: string, label: string): CapacityPod =>
     selector: labelsFrom([label]),
   });
 
-/** A PDB for two pods of an application. @param allowed disruptions */
+/** Creates a PDB for an application with two pods. @param allowed the number of allowed disruptions */
 export const appBudget = (app: string, allowed: number): Pdb => ({
   namespace: "demo",
   name: app,
@@ -117,10 +117,10 @@ export function schedulePods(cluster: Workloads): void {
   }
 }
 
-/** A pod of a DaemonSet is not evicted, and a pinned one comes back at once. */
+/** A DaemonSet's pod is not evicted, and a pod that is pinned to its node is immediately recreated there. */
 export const canMove = (pod: CapacityPod): boolean => !staysOnNode(pod) && !pod.pinned;
 
-/** Evicts what the PDBs allow. @returns the pods that are left */
+/** Evicts the pods that the PDBs allow to be evicted. @returns the pods that remain */
 export function evictPods(cluster: Workloads, node: string): CapacityPod[] {
   const isProtected = (pod: CapacityPod): boolean =>
     cluster.budgets.some((budget) => budget.allowed === 0 && selectsPod(budget, pod, pod.labels));

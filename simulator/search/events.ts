@@ -1,4 +1,4 @@
-/** What people, playbooks and clouds do between two runs. */
+/** The random events that can happen between two runs, caused by people, playbooks or a cloud provider. */
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type HostList, type StackConfig, linesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";
@@ -8,23 +8,23 @@ import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
 import { asFirstRelease, asFormat2 } from "../released-state.ts";
 import type { Stack } from "../stack.ts";
 
-/** What an event may change and choose from. */
+/** The stack that an event changes, and the helpers with which it makes random choices. */
 export interface Scene {
   readonly stack: Stack;
-  /** Every line that the configuration ever had. */
+  /** Every entry that the configuration ever had. */
   readonly everDeclared: StackConfig;
-  /** As they were after each earlier run. */
+  /** The configuration and state after each earlier run. */
   readonly past: readonly { readonly config: StackConfig; readonly state: StackState }[];
   /** Chooses one of the items. */
   readonly pick: <T>(items: readonly T[]) => T | undefined;
-  /** Chooses a host, and prefers the one that the last event was about, as people do. */
+  /** Chooses a host. It prefers the host of the previous event, because people tend to keep working on one host. */
   readonly pickHost: (names: readonly string[]) => string | undefined;
 }
 
-/** @returns what happened, or undefined if it cannot happen now */
+/** @returns a description of what happened, or undefined if the event is not possible in the current state */
 type Happening = (scene: Scene) => string | undefined;
 
-/** An event about one host. @param act may return more to say about it */
+/** Creates an event that affects one host. @param act may return a string to add to the event's description */
 const aboutHost =
   (candidates: (scene: Scene) => readonly string[], act: (scene: Scene, name: string) => unknown): Happening =>
   (scene) => {
@@ -61,7 +61,7 @@ const machinesWhere =
 const isEtcdWhole = ({ cluster }: Stack): boolean =>
   cluster.members.length > 2 && cluster.voters.length === cluster.members.length;
 
-/** Masters whose loss the cluster survives. */
+/** The masters that the cluster can lose without an outage. */
 const spareMasters = machinesWhere(
   (machine, stack) => isEtcdWhole(stack) && stack.cluster.serves(machine) && stack.cluster.servingMasters.length > 1,
 );
@@ -74,7 +74,7 @@ const isRetired = (machine: Machine, { cluster }: Stack): boolean =>
 
 const computeNodes = machinesWhere(({ name }, { cluster }) => name.startsWith("node") && !!cluster.findNode(name));
 
-/** Nodes that were declared once, and have no Node any more. */
+/** Returns the nodes that were declared earlier and no longer have a Node object. */
 const formerNodes = ({ stack, everDeclared }: Scene): NamedHost[] =>
   Object.entries(everDeclared.nodes)
     .filter(
@@ -87,7 +87,7 @@ const unusedHost = ({ stack }: Scene, role: keyof typeof install.site): NamedHos
     [...Array(60).keys()].find((n) => !stack.cluster.usedNames.includes(install.site[role](n).name)) ?? 0,
   );
 
-/** Declares a new host, or does not. */
+/** Randomly decides whether to declare a new host. */
 function maybeDeclare({ stack, pick }: Scene, { name, address }: Machine): string {
   const isDeclared = pick([true, false, true]) === true;
   if (isDeclared) stack.putLine(name, { address });
@@ -117,7 +117,7 @@ function scaleUpOneMaster(scene: Scene): string | undefined {
   );
 }
 
-/** A retired host's machine gets another job, under its old name or a new one. */
+/** Reuses a retired host's machine for another role, under its old name or a new one. */
 const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
   const { stack, pick } = scene;
   const old = stack.cluster.machine(name);
@@ -125,7 +125,7 @@ const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
   const host = { name: pick([name, unusedHost(scene, role).name]) ?? name, address: old.address };
   const id = pick([old.id, undefined]);
   if (role === "node") return `is the node ${maybeDeclare(scene, install.addNode(stack.cluster, host, id))}`;
-  // otherwise the playbook would set it up as a master again
+  // Remove the host from the inventory, or the playbook would set it up as a master again.
   const { inventory } = stack.cluster;
   inventory.text = inventory.text.replaceAll(`\n${host.name}\n`, "\n");
   const machine = stack.cluster.addMachine(host.name, host.address, id);
@@ -133,7 +133,7 @@ const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
   return `is the load balancer ${maybeDeclare(scene, machine)}`;
 });
 
-/** A wrong edit of a master's line. */
+/** Makes a mistaken edit to a master's configuration entry. */
 const editLine = aboutHost(declared("masters", 3), ({ stack, pick }, name) => {
   const { address = "" } = stack.config.masters[name] ?? {};
   const other = pick(stack.cluster.machines)?.address ?? address;
@@ -164,7 +164,7 @@ const always =
     return "";
   };
 
-/** Each event, with how often it is chosen. */
+/** Each event, with the weight by which it is chosen. */
 export const storyEvents = {
   "nothing happens": [2, always(() => undefined)],
   "delete a master's line": [8, deleteLine("masters", 3)],

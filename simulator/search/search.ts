@@ -1,4 +1,4 @@
-/** A seeded search for stories that break an invariant. The same seed always gives the same stories. */
+/** A seeded search for scenarios ("stories") that violate an invariant. The same seed always gives the same story. */
 import fc from "fast-check";
 import { resourceChain } from "../../providers/resources/chain.ts";
 import type { Stop } from "../interruption.ts";
@@ -12,12 +12,12 @@ const eventAmong = (names: readonly EventName[]): fc.Arbitrary<StoryEvent> =>
     choices: fc.array(fc.nat(59), { minLength: 6, maxLength: 6 }),
   });
 
-/** Swarm testing: each story has only a few kinds of events, so that rare combinations of them come up often. */
+/** Each story uses only a few kinds of events (swarm testing), so that rare combinations occur more often. */
 const kindsOfEvents = fc
   .array(eventAmong(Object.keys(storyEvents) as EventName[]), { minLength: 4, maxLength: 12, size: "max" })
   .map((events) => [...new Set(events.map(({ name }) => name))]);
 
-/** The first ten steps of most runs are backups. */
+/** Later steps get extra weight, because the first ten steps of most runs are only backups. */
 const stop: fc.Arbitrary<Stop> = fc.record({
   how: fc.constantFrom("kill", "fail", "kill", "fail", "lose-answer"),
   at: fc.oneof(fc.nat(45), fc.integer({ min: 9, max: 22 })),
@@ -25,7 +25,7 @@ const stop: fc.Arbitrary<Stop> = fc.record({
   effects: fc.integer({ min: 1, max: 4 }),
 });
 
-/** `--target` of one resource, with Preflight or without. */
+/** Generates a `--target` selection of one resource, with or without Preflight. */
 const targets = fc
   .tuple(fc.boolean(), fc.constantFrom(...resourceChain.map(({ type }) => type)))
   .map(([withPreflight, type]) => (withPreflight ? ["Preflight", type] : [type]));
@@ -48,7 +48,7 @@ const stories: fc.Arbitrary<Story> = kindsOfEvents.chain((names) =>
   }),
 );
 
-/** Each story has a seed of its own, so that one can be repeated without those before it. */
+/** Each story has its own seed, so that it can be repeated without running the earlier stories. */
 const optionsFor = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 export function storyOfSeed(seed: number): Story {
@@ -66,11 +66,11 @@ export interface SearchLimits {
 export interface SearchResult {
   readonly stories: number;
   readonly runs: number;
-  /** Each class of violation that was found → the seeds that have it. */
+  /** Maps each class of violation that was found to the seeds that produce it. */
   readonly found: ReadonlyMap<string, readonly number[]>;
 }
 
-/** @param isEnough ends the search early */
+/** @param shouldStop returns true for a violation that ends the search early */
 export async function searchStories(
   { firstSeed, stories: most = Infinity, seconds = Infinity }: SearchLimits,
   isEnough: (violation: Violation) => boolean = () => false,
@@ -91,7 +91,7 @@ export async function searchStories(
   return result;
 }
 
-/** What can take a round's place: nothing, the round without one of its events, or the round without its interruption. */
+/** Returns simpler replacements for a round: no round, the round minus one event, or the round without interruption. */
 const simplerThan = (round: StoryRound): StoryRound[][] => [
   [],
   ...(round.events.length > 1
@@ -100,7 +100,7 @@ const simplerThan = (round: StoryRound): StoryRound[][] => [
   ...((round.stop ?? round.targets) ? [[{ ...round, stop: undefined, targets: undefined }]] : []),
 ];
 
-/** Shrinks the story of a seed for as long as it has a violation of that class. @returns its lines */
+/** Shrinks a seed's story as far as possible while it keeps a violation of that class. @returns its description */
 async function shortestStory(seed: number, violationClass: string): Promise<readonly string[]> {
   const { shape, rounds: all } = storyOfSeed(seed);
   let [rounds, lines] = [all, [] as readonly string[]];
@@ -116,7 +116,7 @@ async function shortestStory(seed: number, violationClass: string): Promise<read
       if (await tryInstead(rounds.toSpliced(at, 1, ...simpler))) return true;
     return false;
   };
-  // a simpler late round may make an early one unnecessary, so passes repeat until nothing changes
+  // Simplifying a late round may make an early round unnecessary, so repeat until nothing changes.
   for (let hasChanged = await tryInstead(all); hasChanged;) {
     hasChanged = false;
     for (let at = 0; at < rounds.length; at += 1) while (await simplify(at)) hasChanged = true;

@@ -1,4 +1,4 @@
-/** Plays a generated story: rounds of events, each followed by an `up` that may be interrupted. */
+/** Runs a generated scenario ("story"): rounds of events, each followed by an `up` that may be interrupted. */
 import { type StackConfig, hostLists, linesOf, smallClusterRisks } from "../config.ts";
 import { describeStep } from "../describe.ts";
 import type { Stop } from "../interruption.ts";
@@ -22,7 +22,7 @@ export const storyShapes = {
 
 export interface StoryEvent {
   readonly name: EventName;
-  /** Numbers that decide its choices. */
+  /** The random numbers that determine the event's choices. */
   readonly choices: readonly number[];
 }
 
@@ -39,12 +39,12 @@ export interface Story {
 }
 
 export interface StoryResult {
-  /** What happened, in words. */
+  /** A readable log of what happened. */
   readonly lines: readonly string[];
-  /** The first one. The story ends there, since whatever follows may be its consequence. */
+  /** The first violation. The story stops there, because later violations may only be its consequences. */
   readonly violation: Violation | undefined;
   readonly runs: number;
-  /** How many of its rounds were played. */
+  /** The number of rounds that were run. */
   readonly rounds: number;
 }
 
@@ -113,7 +113,7 @@ class Player {
     return run;
   }
 
-  /** @returns whether the administrator has found a change that is accepted */
+  /** @returns whether following the advice led to a change that is accepted */
   async #followAdvice({ reasons }: Run): Promise<boolean> {
     const accepted = this.#past.at(-1)?.config ?? this.#everDeclared;
     const way = await findWayOut(this.#stack, accepted, reasons);
@@ -124,9 +124,9 @@ class Player {
     return true;
   }
 
-  /** @returns whether the story can go on */
+  /** @returns whether the story can continue */
   async play({ events, ...options }: StoryRound): Promise<boolean> {
-    // people react to a run that did not finish within minutes
+    // After an unfinished run, people try again within minutes. Otherwise a month passes.
     this.#stack.waitDays(this.#isUnfinished ? 0.01 : 30);
     for (const event of events) this.#happen(event);
     let run = await this.#up(options);
@@ -135,7 +135,7 @@ class Player {
     if (run.refusal !== "" || this.violations.length > 0) return false;
     this.#remember();
     const isWhole = options.targets === undefined;
-    // a node that fails is left behind for the next run, as the manual says
+    // A node that fails is skipped and left for the next run, as the manual describes.
     const isPutOff = run.stoppedAt?.apart === true || announcesSecondRun(run);
     this.#isUnfinished = !run.succeeded || !isWhole || isPutOff;
     if (!this.#isUnfinished && run.updated.length > 0) this.violations.push(...(await checkNothingLeft(this.#stack)));

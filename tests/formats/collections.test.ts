@@ -10,7 +10,7 @@ import {
 } from "../../providers/formats/collections.ts";
 import { deferred } from "../../providers/remote/ssh/deferred.ts";
 
-test("mapValues leaves out undefined, and no other empty value", () =>
+test("mapValues leaves out undefined but keeps other falsy values", () =>
   assert.deepEqual(
     mapValues({ a: 0, b: undefined, c: "", d: false, e: null }, (value) => value),
     { a: 0, c: "", d: false, e: null },
@@ -21,7 +21,7 @@ test("mapValues keeps a key named __proto__ as an ordinary key", () => {
   assert.equal(JSON.stringify(mapValues(JSON.parse(text) as Record<string, object>, (value) => value)), text);
 });
 
-test("awaitValues starts all at once, and keeps the order of the keys", async () => {
+test("awaitValues starts all calls at once, and keeps the order of the keys", async () => {
   const { promise, resolve } = deferred<string>();
   const values = await awaitValues({ slow: 1, quick: 2 }, (_value, key) => {
     if (key === "slow") return promise;
@@ -31,7 +31,7 @@ test("awaitValues starts all at once, and keeps the order of the keys", async ()
   assert.equal(JSON.stringify(values), '{"slow":"late","quick":"early"}');
 });
 
-test("__proto__ is a key like any other", () => {
+test("treats __proto__ like any other key", () => {
   const map = JSON.parse('{"__proto__":1,"a":2}') as Record<string, number>;
   assert.equal(
     JSON.stringify(mapValues(map, (value, key) => key + String(value))),
@@ -40,7 +40,7 @@ test("__proto__ is a key like any other", () => {
   assert.equal(JSON.stringify(filterKeys(map, (_key, value) => value === 1)), '{"__proto__":1}');
 });
 
-test("groups and their items stand in the order of the list", () =>
+test("groupBy keeps groups and their items in the order of the list", () =>
   assert.equal(JSON.stringify([...groupBy([3, 2, 1, 4], (n) => n % 2)]), "[[1,[3,1]],[0,[2,4]]]"));
 
 test("sumOf adds the amounts", () =>
@@ -49,7 +49,7 @@ test("sumOf adds the amounts", () =>
     4,
   ));
 
-test("memoizeRecent computes anew only what was not among the last texts", () => {
+test("memoizeRecent recomputes only texts that were not used recently", () => {
   const computed: string[] = [];
   const known = memoizeRecent(2, (text) => ({ at: computed.push(text) }));
   const first = known("a");
@@ -59,7 +59,7 @@ test("memoizeRecent computes anew only what was not among the last texts", () =>
   assert.deepEqual(computed, ["a", "b", "c", "b"]);
 });
 
-test("memoizeRecent keeps no failure", () => {
+test("memoizeRecent does not cache a failure", () => {
   const texts = ["{", "{}"];
   const known = memoizeRecent(2, () => JSON.parse(texts.shift() ?? "") as object);
   assert.throws(() => known("a"), SyntaxError);

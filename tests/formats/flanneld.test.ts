@@ -7,7 +7,7 @@ import { dropEndpoint } from "../../providers/formats/flanneld.ts";
 const stock = readFileSync(new URL("../fixtures/flanneld", import.meta.url), "utf8");
 const host = { name: "master-3.example.com", addresses: ["192.168.55.21", "fd00::21"] };
 
-test("takes the host out of both keys, by name and by address", () => {
+test("removes the host from both keys, by name and by address", () => {
   const { text, dropped } = dropEndpoint(stock, host);
   assert.deepEqual(dropped, [
     { key: "FLANNEL_ETCD_ENDPOINTS", url: "https://192.168.55.21:2379" },
@@ -20,13 +20,13 @@ test("takes the host out of both keys, by name and by address", () => {
   assert.deepEqual(dropEndpoint(text, host), { text, dropped: [] });
 });
 
-test("IPv6 in brackets, in any spelling; similar hosts stay", () => {
+test("matches a bracketed IPv6 address in any notation, and keeps similar hosts", () => {
   const conf =
     "FLANNEL_ETCD_ENDPOINTS='https://[FD00:0::21]:2379,https://[fd00::211]:2379,https://192.168.55.210:2379,https://xmaster-3.example.com:2379'\r\n";
   assert.equal(dropEndpoint(conf, host).text, conf.replace("https://[FD00:0::21]:2379,", ""));
 });
 
-test("refuses to leave a key empty, naming the line", () => {
+test("refuses to leave a key empty, and reports the line", () => {
   const conf =
     "FLANNEL_ETCD_ENDPOINTS=https://a:2379,https://192.168.55.21:2379\n\nFLANNEL_ETCD=https://192.168.55.21:2379\n";
   assert.throws(() => dropEndpoint(conf, host), {
@@ -35,20 +35,20 @@ test("refuses to leave a key empty, naming the line", () => {
   });
 });
 
-test("refuses what it cannot read", () => {
+test("refuses an assignment that it cannot parse", () => {
   assert.throws(() => dropEndpoint("FLANNEL_ETCD=$FLANNEL_ETCD_ENDPOINTS\n", host), {
     name: "Refusal",
     message: /line 1: .*FLANNEL_ETCD /,
   });
 });
 
-test("a file without the keys is left alone", () => {
+test("does not change a file that lacks the keys", () => {
   for (const conf of ["", "#FLANNEL_ETCD=https://192.168.55.21:2379\n", 'FLANNEL_ETCD_PREFIX="/x"']) {
     assert.deepEqual(dropEndpoint(conf, host), { text: conf, dropped: [] });
   }
 });
 
-test("what goes is exactly the host's, in every mix of the two keys", () => {
+test("removes exactly the host's URLs, for every combination of the two keys", () => {
   const url = fc.nat(30).map((n) => `https://192.168.55.${n}:2379`);
   fc.assert(
     fc.property(

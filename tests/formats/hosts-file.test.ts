@@ -15,7 +15,7 @@ const isOf =
 const without = (text: string, host: string): string =>
   withoutEntries(text, parseHostsEntries(text).filter(isOf(host)));
 
-describe("reading", () => {
+describe("parsing", () => {
   it("accepts tabs, indentation, comments, CRLF and IPv6", () =>
     assert.deepEqual(parseHostsEntries("# 10.0.0.9 old\r\n \t10.0.0.1\ta  b#c\r\n\nfd00::1 a # x\n10.0.0.2 z"), [
       { line: 2, address: "10.0.0.1", names: ["a", "b"] },
@@ -50,7 +50,7 @@ describe("restoring", () => {
     .tuple(fc.array(line, { maxLength: 12 }), fc.constantFrom("\n", "\r\n"), fc.boolean())
     .map(([lines, end, isEnded]) => lines.join(end) + (isEnded ? end : ""));
 
-  it("gives the original bytes, also after two retirements and returns in either order", () =>
+  it("restores the original bytes, even after two retirements and returns in either order", () =>
     fc.assert(
       fc.property(file, fc.boolean(), (original, isReversed) => {
         const first = without(original, "a");
@@ -63,7 +63,7 @@ describe("restoring", () => {
       { seed: 1, numRuns: 2000 },
     ));
 
-  it("puts the line behind its former neighbour in a file that was edited since", () =>
+  it("puts the line after its former neighbor in a file that was edited in the meantime", () =>
     assert.equal(
       withRestoredEntries(
         "# new\n10.0.0.9 x\n10.0.0.2 b\n10.0.0.3 c",
@@ -73,13 +73,13 @@ describe("restoring", () => {
       "# new\n10.0.0.9 x\n10.0.0.2 b\n10.0.0.1 a\n10.0.0.3 c",
     ));
 
-  it("ends a last line before it appends another", () =>
+  it("adds a missing final newline before it appends a line", () =>
     assert.equal(
       withRestoredEntries("10.0.0.2 b", ["10.0.0.2 b\n10.0.0.1 a\n"], isOf("a")),
       "10.0.0.2 b\n10.0.0.1 a\n",
     ));
 
-  it("adds nothing if somebody has added an entry for that name", () => {
+  it("adds nothing if a new entry for that name was added in the meantime", () => {
     for (const text of ["10.0.0.1   a\n", "10.0.0.7 A\n"])
       assert.equal(withRestoredEntries(text, ["10.0.0.1 a\n"], isOf("a")), text);
   });

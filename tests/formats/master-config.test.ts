@@ -15,7 +15,7 @@ const fixture = (name: string): string => readFileSync(new URL(`../fixtures/${na
 const stock = fixture("master-config.yaml");
 const host = { name: "master-3.example.com", addresses: ["192.168.55.21"] };
 
-test("takes the URL out and sets the count in the stock file, and nothing else", () => {
+test("removes the URL and sets the count in the default file, and changes nothing else", () => {
   const { text, dropped } = dropMaster(stock, host, 3);
   assert.equal(
     text,
@@ -29,7 +29,7 @@ test("takes the URL out and sets the count in the stock file, and nothing else",
   assert.deepEqual([clientUrls(text).length, masterCountOf(text)], [3, 3]);
 });
 
-test("CRLF stays CRLF", () => {
+test("preserves CRLF line endings", () => {
   const crlf = stock.replaceAll("\n", "\r\n");
   assert.equal(dropMaster(crlf, host, 3).text, dropMaster(stock, host, 3).text.replaceAll("\n", "\r\n"));
 });
@@ -80,7 +80,7 @@ for (const [what, before, after] of CASES) {
   test(what, () => assert.equal(dropMaster(urls(before), host, 3).text, urls(after)));
 }
 
-test("another key that stands twice is OpenShift's to read", () => {
+test("ignores duplicates of keys that it does not edit", () => {
   const twice = (text: string) => `admissionConfig: {}\n${urls(text)}admissionConfig:\n  pluginConfig: {}\n`;
   assert.equal(
     dropMaster(twice("\n  - https://a:1\n  - https://192.168.55.21:2379"), host, 3).text,
@@ -88,14 +88,14 @@ test("another key that stands twice is OpenShift's to read", () => {
   );
 });
 
-test("a URL by the short name goes, unless another host begins alike", () => {
+test("removes a URL with the host's short name, unless another host has the same short name", () => {
   assert.equal(
     dropMaster(urls("\n  - https://master-0:2379\n  - https://master-3:2379"), host, 3).text,
     urls("\n  - https://master-0:2379"),
   );
   const alike = urls("\n  - https://master-3.other.example.com:2379\n  - https://master-3:2379");
   assert.equal(dropMaster(alike, host, 3).text, alike);
-  // the other one stands there by its short name, and this one by its address
+  // Here the other host is listed by its short name, and this host by its address.
   const both = urls("\n  - https://master-3:2379\n  - https://192.168.55.21:2379");
   assert.equal(
     dropMaster(both, host, 3, ["master-0.example.com", "master-3.other.example.com"]).text,
@@ -103,7 +103,7 @@ test("a URL by the short name goes, unless another host begins alike", () => {
   );
 });
 
-test("a variable that follows the other one needs no edit", () => {
+test("does not edit no_proxy if it refers to NO_PROXY, or the reverse", () => {
   for (const follows of ["no_proxy=$NO_PROXY", 'export no_proxy="${NO_PROXY}" # as above'])
     assert.equal(
       dropNoProxy(`NO_PROXY=.svc,master-0.example.com,master-3.example.com\n${follows}\n`, host).text,
@@ -111,7 +111,7 @@ test("a variable that follows the other one needs no edit", () => {
     );
 });
 
-test("JSON is YAML", () => {
+test("edits a file that is written as JSON", () => {
   const json =
     '{"etcdClientInfo": {"urls": ["https://a:1","https://192.168.55.21:2379"]}, "kubernetesMasterConfig": {"masterCount": 4}}';
   assert.equal(
@@ -120,14 +120,14 @@ test("JSON is YAML", () => {
   );
 });
 
-test("the last item without a final newline", () => {
+test("removes the last item of a file without a final newline", () => {
   assert.equal(
     dropMaster("etcdClientInfo:\n  urls:\n  - https://a:1\n  - https://192.168.55.21:1", host, 3).text,
     "etcdClientInfo:\n  urls:\n  - https://a:1\n",
   );
 });
 
-test("a count that is anchored or commented keeps both; an absent one stays absent", () => {
+test("keeps the anchor and comment of masterCount, and does not add the key if it is absent", () => {
   assert.equal(
     dropMaster("kubernetesMasterConfig:\n  masterCount: &n 4 # four\n", host, 3).text,
     "kubernetesMasterConfig:\n  masterCount: &n 3 # four\n",
@@ -173,7 +173,7 @@ for (const [what, yaml, message] of REFUSED) {
   test(`refuses ${what}`, () => assert.throws(() => dropMaster(yaml, host, 3), { name: "Refusal", message }));
 }
 
-test("whatever the layout: the same data without the URL, other lines as they were, twice is once", () => {
+test("for any layout, removes only the URL, keeps the other lines, and is idempotent", () => {
   const url = fc.nat(25).map((n) => `https://192.168.55.${n}:2379`);
   const layout = fc.constantFrom("block", "indented", "flow", "commented");
   fc.assert(
@@ -208,7 +208,7 @@ function laidOut(all: readonly string[], form: string): string {
   return all.map((url) => head + url + tail).join("");
 }
 
-test("NO_PROXY loses the host's exact items only", () => {
+test("removes only exact matches of the host from NO_PROXY", () => {
   const env = fixture("master.env");
   const { text, dropped } = dropNoProxy(env, host);
   assert.equal(text, env.replace("192.168.55.21,", "").replace(",master-3.example.com", ""));
@@ -219,7 +219,7 @@ test("NO_PROXY loses the host's exact items only", () => {
   assert.deepEqual(dropNoProxy(text, host), { text, dropped: [] });
 });
 
-test("no_proxy as well, and it may become empty", () => {
+test("edits no_proxy as well, which may become empty", () => {
   const { text, dropped } = dropNoProxy(
     "export no_proxy='192.168.55.21'\nNO_PROXY=.example.com,192.168.55.21/32",
     host,
@@ -236,6 +236,6 @@ for (const [before, after] of [
   ["  urls:\r\n    - 'https://a:2379'", "  urls:\r\n    - 'https://a:2379'\r\n    - 'https://b:2379'"],
   ['  urls: ["https://a:2379"]\n', '  urls: ["https://a:2379", "https://b:2379"]\n'],
 ] as const)
-  test(`a URL is added like the last one: ${JSON.stringify(before)}`, () => {
+  test(`adds a URL in the style of the last item: ${JSON.stringify(before)}`, () => {
     assert.equal(addClientUrl(`etcdClientInfo:\n${before}`, "https://b:2379"), `etcdClientInfo:\n${after}`);
   });

@@ -10,7 +10,7 @@ type RawSettings = Record<string, unknown>;
 const base = (): RawSettings => settingsWith(mastersOf(4));
 const withKey = (key: string, value: unknown): RawSettings => ({ ...base(), [key]: value });
 
-/** The lines of the refusal, or none. */
+/** Returns the lines of the refusal, or an empty list if the settings are valid. */
 function complaints(raw: RawSettings): string[] {
   try {
     checkSettings(raw);
@@ -34,7 +34,7 @@ const command = (more: RawSettings): RawSettings =>
   lb({ kind: "command", set: "./set.sh", verify: "./verify.sh", ...more });
 const commandWithEnvironment = (variables: unknown): RawSettings => command({ environment: variables });
 
-describe("one thing wrong: the key's path, what is expected, what was seen", () => {
+describe("an invalid value is reported with the key's path, the expected form and the actual value", () => {
   const cases: [what: string, raw: RawSettings, line: RegExp][] = [
     ["an unknown key of the stack", withKey("mastres", {}), /^mastres: there is no such key$/],
     ["an unknown key of ssh", withKey("ssh", { hostKeyCheck: false }), /^ssh\.hostKeyCheck: there is no such key$/],
@@ -338,7 +338,7 @@ describe("one thing wrong: the key's path, what is expected, what was seen", () 
       assert.match(lines[0] ?? "", line);
     });
 
-  it("one address in two spellings", () => {
+  it("the same address in two notations", () => {
     const lines = complaints(withKey("masters", { a: { address: "fd00::1" }, b: { address: "FD00:0::1" } }));
     assert.equal(lines.length, 1, lines.join("\n"));
     assert.match(
@@ -349,7 +349,7 @@ describe("one thing wrong: the key's path, what is expected, what was seen", () 
 });
 
 describe("the refusal", () => {
-  it("names everything that is wrong at once, in the order of the keys", () => {
+  it("lists all problems at once, in the order of the keys", () => {
     const lines = complaints({
       masters: { Big: { address: "10.0.0.1" }, ok: { address: "?" } },
       inventory: { path: "" },
@@ -373,7 +373,7 @@ describe("the refusal", () => {
     assert.doesNotMatch(lines.join("\n"), /hunter2/);
   });
 
-  it("never shows a value of an environment, wherever it is wrong", () => {
+  it("never shows the value of an environment variable, wherever the mistake is", () => {
     const right = { kind: "command", set: "s", verify: "v", environment: { F5_TOKEN: "hunter2" } };
     const raws = {
       "no text": commandWithEnvironment({ F5_TOKEN: ["hunter2"] }),
@@ -394,15 +394,15 @@ describe("the refusal", () => {
     assert.doesNotMatch(complaints(withKey("ssh", [{ sshPassphrase: "hunter2" }])).join("\n"), /hunter/);
   });
 
-  it("cuts a long value", () => {
+  it("truncates a long value", () => {
     const [line = ""] = complaints(withKey("acknowledge", ["x".repeat(1000)]));
     assert.ok(line.length < 500, line);
     assert.match(line, /…$/);
   });
 });
 
-describe("what is right", () => {
-  it("etcd.hosts whose last line was deleted", () => {
+describe("valid settings", () => {
+  it("etcd.hosts may be empty after its last entry was deleted", () => {
     for (const hosts of [null, ""]) assert.deepEqual(checkSettings(withKey("etcd", { hosts })).etcd.hosts, {});
   });
 
@@ -426,7 +426,7 @@ describe("what is right", () => {
     });
   });
 
-  it("each of the drain's settings has its default of its own", () => {
+  it("each drain setting has its own default", () => {
     assert.deepEqual(checkSettings(withKey("drain", { timeout: 60 })).drain, {
       timeout: 60,
       atOnce: 1,
@@ -438,13 +438,13 @@ describe("what is right", () => {
       blocked: "put-back",
     });
   });
-  it("a key that is undefined is a key that is absent", () =>
+  it("an undefined key counts as absent", () =>
     assert.deepEqual(
       checkSettings({ ...base(), ssh: undefined, backup: undefined, acknowledge: undefined }),
       checkSettings(base()),
     ));
 
-  it("a load balancer without kind is haproxy", () =>
+  it("a load balancer without a kind is a haproxy", () =>
     assert.deepEqual(checkSettings(lb({ address: "lb.example.com" })).loadBalancers["lb-0.example.com"], {
       kind: "haproxy",
       address: "lb.example.com",
@@ -453,7 +453,7 @@ describe("what is right", () => {
       restart: false,
     }));
 
-  it("a load balancer of kind: command, with and without an environment", () => {
+  it("a load balancer of kind command may have an environment or not", () => {
     const given = { kind: "command", set: "./f5.sh set", verify: "./f5.sh verify" };
     assert.deepEqual(checkSettings(lb(given)).loadBalancers["lb-0.example.com"], {
       ...given,
@@ -469,7 +469,7 @@ describe("what is right", () => {
       environment: variables,
     });
   });
-  it("a log-in of a host's own", () => {
+  it("a host may have its own SSH settings", () => {
     const logIn = {
       sshAddress: "10.99.0.1",
       user: "ops",
@@ -486,7 +486,7 @@ describe("what is right", () => {
     assert.equal((loadBalancers["lb-0.example.com"] as { user?: string }).user, "haproxy-admin");
   });
 
-  describe("apiOf: where the API answers through a haproxy", () => {
+  describe("the API endpoint of a haproxy", () => {
     const of = (entry: object): string => {
       const found = checkSettings(lb(entry)).loadBalancers["lb-0.example.com"];
       return found?.kind === "haproxy" ? apiThroughBalancer(found) : assert.fail();
@@ -496,11 +496,11 @@ describe("what is right", () => {
       ["fd00::5", "[fd00::5]:8443"],
       ["lb.example.com", "lb.example.com:8443"],
     ] as const)
-      it(`at its own address ${address}`, () => assert.equal(of({ address }), api));
+      it(`defaults to the load balancer's own address ${address}`, () => assert.equal(of({ address }), api));
     for (const api of ["10.0.0.9:443", "[fd00::5]:443", "api.example.com:65535", "api:1"])
-      it(`where it is set: ${api}`, () => assert.equal(of({ address: "10.0.0.9", api }), api));
+      it(`can be set to ${api}`, () => assert.equal(of({ address: "10.0.0.9", api }), api));
   });
-  it("a drain of nothing, and of an hour", () => {
+  it("the drain time may be 0 seconds or one hour", () => {
     for (const drain of [0, 3600]) assert.deepEqual(complaints(lb({ address: "10.0.0.9", drain })), []);
   });
 
@@ -558,7 +558,7 @@ describe("what is right", () => {
     assert.deepEqual(checkSettings(given), given);
   });
 
-  it("settingKeys are the keys of the interface", () =>
+  it("settingKeys lists exactly the keys of the public interface", () =>
     assert.deepEqual(
       [...settingKeys],
       [
@@ -581,13 +581,13 @@ describe("what is right", () => {
     ));
 });
 
-it("no value makes it throw anything but a Refusal", () =>
+it("validation never throws anything other than a Refusal", () =>
   fc.assert(
     fc.property(fc.constantFrom(...settingKeys), fc.jsonValue(), (key, value) => {
       complaints(withKey(key, value));
     }),
   ));
-it("every IPv4 address is taken, and none with a number above 255", () =>
+it("accepts every IPv4 address, and none with a number above 255", () =>
   fc.assert(
     fc.property(fc.ipV4(), fc.integer({ min: 256, max: 999 }), (address, much) => {
       assert.deepEqual(complaints(oneMaster(name, { address })), []);
@@ -595,7 +595,7 @@ it("every IPv4 address is taken, and none with a number above 255", () =>
     }),
   ));
 
-it("a key of ours below a prefix that is nearly ours is found", () => {
+it("finds a valid key under a misspelled namespace", () => {
   const keys = ["openshift-master:backup", "openshiftMasters:masters", "openshift-masters:masters", "aws:region"];
   assert.deepEqual(misspeltKeys(keys), keys.slice(0, 2));
 });

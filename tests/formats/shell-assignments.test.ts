@@ -73,7 +73,7 @@ const REFUSED: [text: string, message: RegExp][] = [
   ['OTHER="x\nKEY=a"\n', /line 2: .*earlier line/],
   ["OTHER=x\\\nKEY=a\n", /line 2: .*earlier line/],
   ['OTHER="never closed\nKEY=a\n', /line 2: .*earlier line/],
-  // no comment: the word before it goes on
+  // This `#` does not start a comment, because it continues the word from the previous line.
   ["OTHER=two\\\n# don't\nKEY=a # it's\n", /line 3: .*earlier line/],
 ];
 
@@ -125,8 +125,8 @@ test("agrees with the shell about every file it does not refuse", () => {
 });
 
 /**
- * What sh takes KEY for after each file, in brackets; without those at which it complains. Each is read in a subshell
- * of one sh.
+ * Returns the value (in brackets) that sh gives KEY after each file, leaving out files for which sh reports an error.
+ * One sh process reads all files, each in a subshell.
  */
 function askShell(files: readonly string[]): Map<string, string> {
   const script = files
@@ -145,7 +145,7 @@ function askShell(files: readonly string[]): Map<string, string> {
 
 const item = fc.stringMatching(/^[a-z0-9:/=.[\]-]{1,12}$/);
 
-test("a drop is what filtering the list is, whatever the quoting, and touches nothing else", () => {
+test("dropping items equals filtering the list, for any quoting, and changes nothing else", () => {
   const piece = fc.constantFrom("", "'", '"');
   const cut = fc.array(fc.tuple(fc.nat(60), piece), { maxLength: 4 });
   const noise = fc.constantFrom("", "#KEY=x\n", "OTHER='a b'\r\n", "\n", "KEY=earlier\n");

@@ -1,4 +1,4 @@
-/** An `EnvironmentFile` is read as systemd reads it. */
+/** Tests that an `EnvironmentFile` is parsed in the same way as systemd parses it. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { appendItem, dropItems } from "../../providers/formats/shell-assignments.ts";
@@ -22,7 +22,7 @@ const values: readonly (readonly [text: string, value: string | undefined])[] = 
 for (const [text, value] of values)
   it(`${JSON.stringify(text)} sets ${String(value)}`, () => assert.equal(systemdAssignment(text, "KEY")?.value, value));
 
-it("only the value changes when items go and come", () => {
+it("only the value changes when items are added or removed", () => {
   const text = '; a note\r\nKEY = "a,b" \r\nOTHER=b\r\n';
   const assignment = systemdAssignment(text, "KEY");
   assert.ok(assignment);
@@ -31,13 +31,13 @@ it("only the value changes when items go and come", () => {
 });
 
 for (const value of ["a,\\\nb", '"a', "'a'b"])
-  it(`the value ${JSON.stringify(value)} is refused with its line`, () =>
+  it(`the value ${JSON.stringify(value)} is refused with its line number`, () =>
     assert.throws(
       () => systemdAssignment(`A=1\nKEY=${value}\n`, "KEY"),
       /^Refusal: line 2: cannot tell what systemd sets KEY to/,
     ));
 
-it("a file of the largest size is read to its end", () => {
+it("a file of the maximum size is read to its end", () => {
   for (const filling of ["\\x", '"a" ', "# a\n", " ", "a"])
     assert.equal(systemdAssignment(`OTHER=${filling.repeat(2 ** 22 / filling.length)}\nKEY=a\n`, "KEY")?.value, "a");
 });

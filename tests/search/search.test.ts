@@ -1,21 +1,21 @@
-/** The seeded search on the simulated cluster. `npm run simulate` runs it for any seeds and any time. */
+/** Runs the seeded search on the simulated cluster. `npm run simulate` runs it with other seeds and time limits. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
 import { describeFinding, searchStories } from "../../simulator/search/search.ts";
 
-/** A faster machine stops at the same story, so that it cannot find what a slower one does not. */
+/** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
 const limits =
   "OPENSHIFT_MASTERS_TEST_ALL" in process.env ? { stories: 1200, seconds: 600 } : { stories: 60, seconds: 20 };
 
-it("finds no violation", async (t) => {
+it("finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);
   t.diagnostic(`${stories} stories with ${runs} runs`);
   assert.ok(runs > stories, "the stories end at their first run");
   for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name));
 });
 
-it("finds a fault that is put into the product, and reports its shortest story", async (t) => {
+it("finds a bug that is injected into the product, and reports the shortest story that shows it", async (t) => {
   const { plan } = nodeDrain;
   t.mock.method(nodeDrain, "plan", (...given: Parameters<typeof plan>) =>
     plan(...given).map((step) => (step.do === "cordon" ? { ...step, node: step.host } : step)),

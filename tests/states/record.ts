@@ -1,6 +1,7 @@
 /**
- * `node tools/run.mjs tests/states/record.ts <folder>`: runs every operation on the lab with the release that is checked
- * out and installed in that folder, and saves what it stored. Stories that are recorded already are not run again.
+ * Usage: `node tools/run.mjs tests/states/record.ts <folder>`. Runs every operation on the lab with the release that is
+ * checked out and installed in that folder, and saves the resulting states. Stories that are already recorded are
+ * skipped.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -1,11 +1,11 @@
-/** What a release left behind on the lab after an operation: the format of `tests/fixtures/states/<commit>.json.br`. */
+/** The format of `tests/fixtures/states/<commit>.json.br`, which records what a release stored after each operation. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 /**
- * Each story starts with a new cluster of so many masters, with the lab's twelve nodes or without, and runs its operations in order. Each operation is killed
- * after a step, `Resource:step`.
+ * Each story starts with a new cluster of `masters` masters, optionally with the lab's twelve worker nodes, and runs
+ * its operations in order. Each operation is killed after the given `Resource:step`.
  */
 export const operationStories = [
   { masters: 4, operations: { retire: "EtcdMembership:remove-member", restore: "MasterReturn:join-member" } },
@@ -26,13 +26,13 @@ export type RecordedOperation = KeysOfEach<OperationStory["operations"]>;
 export const operationsOf = ({ operations }: OperationStory): [RecordedOperation, killedAfter: string][] =>
   Object.entries(operations) as [RecordedOperation, string][];
 
-/** `killed`: pulumi was killed half-way. `finished`: the next `up` completed it, and no `up` ran afterwards. */
+/** `killed` is recorded after pulumi was killed midway. `finished` is recorded right after the next `up` completed. */
 export type RecordingName = `${RecordedOperation} ${"killed" | "finished"}`;
 
 export interface RecordedIdentity {
   readonly machine: string;
   readonly member?: string | undefined;
-  /** When its Node was created, in seconds since the epoch. */
+  /** The creation time of the host's Node, in seconds since the epoch. */
   readonly node?: number | undefined;
 }
 
@@ -41,16 +41,16 @@ export interface Recording {
   readonly state: string;
   /** The stack's configuration file. */
   readonly config: string;
-  /** `transcript.jsonl`, from the stack's first `up` on. */
+  /** The content of `transcript.jsonl`, starting with the stack's first `up`. */
   readonly transcript: string;
   readonly inventory: string;
-  /** Who the masters and nodes were at that moment, by name. */
+  /** The ids of each master and node at that moment, keyed by host name. */
   readonly identities: Readonly<Record<string, RecordedIdentity>>;
 }
 
 export type ReleaseRecordings = Partial<Record<RecordingName, Recording>>;
 
-/** Stands for the lab's work folder in every recorded text. */
+/** The placeholder that replaces the lab's work folder in every recorded text. */
 export const recordedFolder = "/home/admin/openshift-masters/.lab";
 
 const fileOf = (commit: string): string => join(import.meta.dirname, `../fixtures/states/${commit}.json.br`);

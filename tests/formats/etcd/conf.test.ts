@@ -7,7 +7,7 @@ import { hostAndPort, dropMember, initialCluster } from "../../../providers/form
 const stock = readFileSync(new URL("../../fixtures/etcd.conf", import.meta.url), "utf8");
 const leaving = { name: "master-3.example.com", peerURLs: ["https://192.168.55.21:2380"] };
 
-test("takes the leaving member out of the stock file, and nothing else", () => {
+test("removes the leaving member from the default etcd.conf, and changes nothing else", () => {
   const { text, dropped } = dropMember(stock, leaving);
   assert.deepEqual(dropped, [{ name: "master-3.example.com", url: "https://192.168.55.21:2380" }]);
   assert.equal(text, stock.replace(",master-3.example.com=https://192.168.55.21:2380", ""));
@@ -107,14 +107,14 @@ for (const [what, value, member, message] of REFUSED) {
   test(`refuses ${what}`, () => assert.throws(() => dropMember(line(value), member), { name: "Refusal", message }));
 }
 
-test("a file without the key is left alone", () => {
+test("does not change a file that lacks the key", () => {
   assert.deepEqual(dropMember("#ETCD_INITIAL_CLUSTER=m=https://h:1\n", leaving), {
     text: "#ETCD_INITIAL_CLUSTER=m=https://h:1\n",
     dropped: [],
   });
 });
 
-test("authorities", () => {
+test("parses the host and port of a URL", () => {
   assert.deepEqual(hostAndPort("https://Master-1.Example.com:2379/path"), {
     host: "master-1.example.com",
     port: "2379",
@@ -124,7 +124,7 @@ test("authorities", () => {
     assert.equal(hostAndPort(wrong), undefined, wrong);
 });
 
-test("only the member's entries go, the rest stays in order, twice is once", () => {
+test("removes only the member's entries, keeps the order of the others, and is idempotent", () => {
   const member = fc.integer({ min: 0, max: 19 });
   fc.assert(
     fc.property(

@@ -44,29 +44,29 @@ const MEMBERS = [
 ];
 
 for (const form of ["v2-member-list.txt", "v3.2-member-list.txt", "v3.4-member-list.txt"]) {
-  test(`members of ${form}`, () => {
-    // only 3.4 knows learners
+  test(`parses the member list of ${form}`, () => {
+    // Learners exist only in etcd 3.4 and later.
     const members = MEMBERS.map((member) => ({ ...member, learner: form.startsWith("v3.4") && !member.started }));
     assert.deepEqual(etcdctl.parseMembers(fixture(form)), members);
     assert.deepEqual(etcdctl.parseMembers(fixture(form).replaceAll("\n", "\r\n").trim()), members);
   });
 }
 
-/** In the forms of etcdctl 3.2 to 3.4: of its environment, a retry and a connection. */
+/** Log lines as etcdctl 3.2 to 3.4 prints them, about its environment, a retry and a connection. */
 const LOGGED = [
   "2024-01-01 00:00:00.000000 I | warning: anything that etcdctl logs",
   "2026-12-18 04:14:18.178659 W | pkg/flags: unrecognized environment variable ETCDCTL_FOO=1",
   '{"level":"warn","ts":"2026-12-18T04:14:23.179Z","caller":"clientv3/retry_interceptor.go:62","msg":"retrying of unary invoker failed","attempt":0}',
   "WARNING: 2026/12/18 04:14:23 [core]Adjusting keepalive ping interval to minimum period of 10s",
 ];
-/** What ends etcdctl, and is not followed by an answer: by 3.4, the same as JSON, and the usual error. */
+/** Fatal errors, after which etcdctl prints no result: the format of 3.4, the same as JSON, and the usual format. */
 const FATAL = [
   '2026-12-18 04:14:23.333948 C | pkg/flags: conflicting environment variable "ETCDCTL_DIAL_TIMEOUT" is shadowed by corresponding command-line flag (either unset environment variable or disable flag)',
   '{"level":"fatal","ts":1797567183.3,"caller":"flags/flag.go:85","msg":"conflicting environment variable is shadowed"}',
   "Error: context deadline exceeded",
 ];
 
-test("members and alarms with logged lines before, between and after", () => {
+test("ignores log lines before, between and after members and alarms", () => {
   for (const [name, read] of [
     ["v3.2-member-list.txt", etcdctl.parseMembers],
     ["v3.4-member-list.txt", etcdctl.parseMembers],
@@ -77,17 +77,17 @@ test("members and alarms with logged lines before, between and after", () => {
       assert.deepEqual(read(`${line}\n${answer.replaceAll("\n", `\n${line}\n`)}`), read(answer), line);
     }
 });
-test("only logged lines: no alarm, and no list of members", () => {
+test("reads output with only log lines as no alarms, but refuses it as a member list", () => {
   assert.deepEqual(etcdctl.parseAlarms(LOGGED.join("\n")), []);
   assert.throws(() => etcdctl.parseMembers(LOGGED.join("\n")), refusal(/no member at all/));
 });
-test("what ends etcdctl is no answer, whatever was logged before", () => {
+test("refuses output with a fatal error, whatever was logged before it", () => {
   for (const line of FATAL)
     for (const read of [etcdctl.parseMembers, etcdctl.parseAlarms])
       assert.throws(() => read([...LOGGED, line].join("\n")), refusal(/cannot make out/), line);
 });
 
-test("a v2 member list of before isLeader, ids in capitals", () => {
+test("parses an old v2 member list without isLeader and with upper-case ids", () => {
   const [member] = etcdctl.parseMembers("8E9E05C52164694D: name=m peerURLs=http://a:2380 clientURLs=http://a:2379\n");
   assert.equal(member?.id, "8e9e05c52164694d");
 });
@@ -110,7 +110,7 @@ for (const [output, message] of WRONG_LISTS) {
     assert.throws(() => etcdctl.parseMembers(output), refusal(message)));
 }
 
-test("endpoint status of 3.2: nothing rounded, no leader is 0", () => {
+test("parses endpoint status of 3.2 without rounding, and reports a missing leader as 0", () => {
   const common = { version: "3.2.32", dbSize: 25165824, errors: [] };
   assert.deepEqual(etcdctl.parseEndpointStatus(fixture("v3.2-endpoint-status.json")), [
     {
@@ -134,7 +134,7 @@ test("endpoint status of 3.2: nothing rounded, no leader is 0", () => {
   ]);
 });
 
-test("endpoint status of 3.4: digits in strings are left alone", () => {
+test("parses endpoint status of 3.4 without changing digits inside strings", () => {
   const [status, ...more] = etcdctl.parseEndpointStatus(fixture("v3.4-endpoint-status.json"));
   assert.deepEqual(more, []);
   assert.equal(status?.memberId, "91bc3c398fb3c146");
@@ -143,14 +143,14 @@ test("endpoint status of 3.4: digits in strings are left alone", () => {
   assert.deepEqual(status.errors, ['memberID:10501334649042878790 alarm:NOSPACE "x" 123']);
 });
 
-test("endpoint status: none, and not understood", () => {
+test("accepts an empty endpoint status, and refuses an invalid one", () => {
   assert.deepEqual(etcdctl.parseEndpointStatus("null\n"), []);
   for (const wrong of ["", "{}", "[{}]", "[1", '[{"Endpoint":"x","Status":{"header":{}}}]', "Error: x"]) {
     assert.throws(() => etcdctl.parseEndpointStatus(wrong), refusal(/endpoint status|member id/), wrong);
   }
 });
 
-test("every 64-bit id and revision comes through endpoint status whole", () => {
+test("preserves every 64-bit id and revision in endpoint status", () => {
   const u64 = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
   fc.assert(
     fc.property(u64, u64, u64, fc.string(), (id, leader, revision, error) => {
@@ -166,14 +166,14 @@ test("every 64-bit id and revision comes through endpoint status whole", () => {
   );
 });
 
-test("member ids", () => {
+test("formats member ids as hex", () => {
   assert.equal(etcdctl.formatMemberId("18446744073709551615"), "ffffffffffffffff");
   for (const wrong of ["", "-1", "1.5", "18446744073709551616", "0x1f", "ab"]) {
     assert.throws(() => etcdctl.formatMemberId(wrong), refusal(/64-bit member id/), wrong);
   }
 });
 
-test("endpoint health of 3.2 and 3.4, log lines between", () => {
+test("parses endpoint health of 3.2 and 3.4, ignoring log lines", () => {
   const healthy = (name: string): unknown[] =>
     etcdctl.parseHealth(fixture(name)).map((each) => [each.endpoint, each.healthy]);
   const [a, b, c] = ["https://192.168.55.8:2379", "https://192.168.55.12:2379", "https://192.168.55.21:2379"];
@@ -190,7 +190,7 @@ test("endpoint health of 3.2 and 3.4, log lines between", () => {
   assert.match(etcdctl.parseHealth(fixture("v3.4-endpoint-health.txt"))[1]?.detail ?? "", /NOSPACE$/);
 });
 
-test("alarms", () => {
+test("parses the alarm list", () => {
   assert.deepEqual(etcdctl.parseAlarms(fixture("v3-alarm-list.txt")), [
     { memberId: "91bc3c398fb3c146", alarm: "NOSPACE" },
     { memberId: "5ee0b4528001", alarm: "CORRUPT" },
@@ -199,7 +199,7 @@ test("alarms", () => {
   assert.throws(() => etcdctl.parseAlarms("alarm:NOSPACE \n"), refusal(/cannot make out "alarm:NOSPACE"/));
 });
 
-test("snapshot status", () => {
+test("parses snapshot status", () => {
   assert.deepEqual(etcdctl.parseSnapshotStatus(fixture("v3-snapshot-status.txt")), {
     hash: "fe01cf57",
     revision: "10",
@@ -216,7 +216,7 @@ test("snapshot status", () => {
     assert.throws(() => etcdctl.parseSnapshotStatus(wrong), refusal(/snapshot status/), wrong);
 });
 
-test("the count of a range: exact revision, no count without keys, other lines passed over", () => {
+test("parses the key count and exact revision of a range, reads a missing count as 0, and ignores other lines", () => {
   const json = `{"header":{"cluster_id":1,"member_id":2,"revision":9223372036854775807,"raft_term":2},"kvs":[{"key":"ImNvdW50Ijo5","create_revision":2,"mod_revision":7,"version":2}],"more":true,"count":41}`;
   assert.deepEqual(etcdctl.parseCount(`${json}\n`), { revision: "9223372036854775807", count: 41 });
   assert.deepEqual(etcdctl.parseCount(`a warning\n{"header":{"revision":3}}`), { revision: "3", count: 0 });

@@ -6,7 +6,7 @@ import { Refusal } from "../../../providers/formats/text/refusal.ts";
 const host = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
 const url = "https://192.168.55.12:2379";
 
-/** As openshift-ansible lays it down. */
+/** Builds the manifest as openshift-ansible writes it. */
 const manifest = (command: readonly string[]): string => `apiVersion: v1
 kind: Pod
 metadata: { name: master-etcd, namespace: kube-system }
@@ -25,7 +25,7 @@ spec:
         command:
 ${command.map((word) => `        - ${JSON.stringify(word)}\n`).join("")}
 `;
-/** Each line ten times the one before. */
+/** A YAML alias bomb, in which each line expands to ten times the previous line. */
 const bomb = ["a: &a [x]", ..."b c d e f g h i".split(" ")].reduce((text, key, n, all) => {
   const before = (all[n - 1] ?? "a").slice(0, 1);
   return `${text}\n${key}: &${key} [${Array.from({ length: 10 }, () => `*${before}`).join(", ")}]`;
@@ -33,7 +33,7 @@ const bomb = ["a: &a [x]", ..."b c d e f g h i".split(" ")].reduce((text, key, n
 const stock = (endpoints: string) =>
   manifest(["etcdctl", "--cert-file", "/etc/etcd/peer.crt", "--endpoints", endpoints, "cluster-health"]);
 
-describe("what the liveness probe asks", () => {
+describe("finds the endpoints of the liveness probe", () => {
   const cases: [string, string, string[]][] = [
     ["two words", stock(url), [url]],
     ["one word", manifest(["etcdctl", `--endpoints=${url}`, "cluster-health"]), [url]],
@@ -50,7 +50,7 @@ describe("what the liveness probe asks", () => {
   for (const [what, yaml, endpoints] of cases) test(what, () => assert.deepEqual(probeEndpoints(yaml), endpoints));
 });
 
-describe("this host's own endpoint", () => {
+describe("finds the host's own endpoint", () => {
   const cases: [string, string, string | undefined][] = [
     ["its address", url, url],
     ["its name", "https://master-1.example.com:2379", "https://master-1.example.com:2379"],
@@ -62,7 +62,7 @@ describe("this host's own endpoint", () => {
   ];
   for (const [what, named, value] of cases) test(what, () => assert.equal(ownEndpoint(stock(named), host), value));
 
-  test("IPv6, in whatever spelling", () => {
+  test("matches an IPv6 address in any notation", () => {
     const six = { name: "m", addresses: ["fd00::1"] };
     assert.equal(ownEndpoint(stock("https://[FD00:0::1]:2379"), six), "https://[FD00:0::1]:2379");
   });
@@ -76,13 +76,13 @@ describe("this host's own endpoint", () => {
     "$(reboot)",
     "192.168.55.12:2379",
   ])
-    test(`refused: ${other}`, () =>
+    test(`refuses the endpoint ${other}`, () =>
       assert.throws(() => ownEndpoint(stock(other), host), {
         name: "Refusal",
         message:
           /^the liveness probe of etcd asks .*, which is not master-1\.example\.com \(192\.168\.55\.12\); put this/,
       }));
-  test("refused: no YAML", () => assert.throws(() => ownEndpoint("a: [\n", host), Refusal));
-  test("refused: aliases, of which a few lines make a billion", () =>
+  test("refuses invalid YAML", () => assert.throws(() => ownEndpoint("a: [\n", host), Refusal));
+  test("refuses aliases that expand a few lines to a billion nodes", () =>
     assert.throws(() => ownEndpoint(bomb, host), Refusal));
 });

@@ -1,5 +1,5 @@
-// What real etcdctls printed (lab/record-etcd.ts), read by every parser: the two streams apart, and together as a probe
-// gets them.
+// Runs every parser on output recorded from real etcdctl versions (lab/record-etcd.ts). The output is tested both as
+// separate streams and merged, as a probe receives it.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
@@ -20,7 +20,7 @@ const recordedAnswers = (version: string): Record<string, RecordedAnswer> =>
     readFileSync(new URL(`../../fixtures/etcdctl/recorded/${version}.json`, import.meta.url), "utf8"),
   ) as Record<string, RecordedAnswer>;
 
-/** Member `n` of a recording, by its ports: every cluster has its own ten. */
+/** Derives a member's name from its port. Each recorded cluster has its own range of ten ports. */
 const memberAt = (url: string, first: number): string => `m${Number(url.slice(-1)) - first}`;
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
@@ -56,7 +56,7 @@ const readSnapshotStatus = (text: string): unknown => {
 };
 
 type Reader = (text: string) => unknown;
-/** What is expected of stdout, and of the merged streams where that differs; a pattern is a refusal's. */
+/** The expected result for stdout, and for the merged streams if that differs. A RegExp matches an expected refusal. */
 type ReadingCase = [recording: string, read: Reader, expected: unknown, merged?: unknown];
 
 const threeHealthy = ["m1 true", "m2 true", "m3 true"];
@@ -105,7 +105,7 @@ const rows: readonly ReadingCase[] = [
   ["get, compacted", count, outside],
 ];
 
-/** Where a version answers otherwise. */
+/** The cases in which a version gives a different result. */
 const otherwise: Readonly<Record<string, readonly ReadingCase[]>> = {
   "3.3.25": [
     ["endpoint status of the one down, json", status, []],
@@ -136,7 +136,7 @@ for (const version of versions)
       });
     }
 
-    it("whatever it answers is understood or refused", () => {
+    it("either parses or refuses every recorded output, and never throws another error", () => {
       for (const [name, { stdout, stderr, merged = "" }] of Object.entries(answers))
         for (const text of [stdout, stderr, merged, `${stdout}${stderr}`])
           for (const read of Object.values(readers))
@@ -147,7 +147,7 @@ for (const version of versions)
             }
     });
 
-    it("help, and what is no such command, is no answer to anything", () => {
+    it("refuses help text and unknown-command errors", () => {
       const strange = Object.entries(answers).filter(([, { stdout, stderr }]) => /unknown|USAGE/.test(stdout + stderr));
       assert.equal(strange.length, unknown[version]);
       for (const [name, { stdout, stderr }] of strange)
@@ -156,7 +156,7 @@ for (const version of versions)
     });
   });
 
-/** How many of the commands a version does not know: `move-leader` and `hashkv` since 3.3, learners since 3.4. */
+/** How many recorded commands each version lacks. `move-leader` and `hashkv` came in 3.3, and learners in 3.4. */
 const unknown: Readonly<Record<string, number>> = { "3.2.32": 14, "3.3.25": 1, "3.4.23": 0 };
 
 const readers: Readonly<Record<string, Reader>> = {

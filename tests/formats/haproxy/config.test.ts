@@ -1,4 +1,4 @@
-/** The lines of haproxy's files are read once, however many ask for them. */
+/** Tests that haproxy's files are parsed only once, no matter how many callers use them. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isReachable } from "../../../providers/formats/facts.ts";
@@ -14,19 +14,19 @@ import { mastersOf, removalPlanOf } from "../../support/world.ts";
 
 const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "/etc/haproxy/haproxy.cfg", text }]);
 
-describe("a configuration", () => {
+describe("a HaproxyConfig", () => {
   const api = configOf("backend api\n  server m1 10.0.0.1:8443\n  server m2 10.0.0.2:8443\n");
   const [there, elsewhere] = ["10.0.0.1", "10.9.9.9"].map((address) => ({ name: "x", addresses: [address] }));
   assert.ok(there && elsewhere);
 
-  it("is the very same object when an edit changes nothing", () => {
+  it("stays the same object when an edit changes nothing", () => {
     assert.equal(dropHostServers(api, elsewhere).config, api);
     assert.equal(disableHostServers(api, elsewhere, true).config, api);
     assert.equal(disableHostServers(api, there, false).config, api);
     assert.equal(restoreHostServers(api, knownLinesOf(api, [there]), there).config, api);
   });
 
-  it("is another one when an edit changes a file, and has the lines of the new text", () => {
+  it("becomes a new object with the new lines when an edit changes a file", () => {
     const { config } = dropHostServers(api, there);
     assert.notEqual(config, api);
     assert.deepEqual(
@@ -35,20 +35,20 @@ describe("a configuration", () => {
     );
   });
 
-  it("refuses a server line that cannot be read each time it is asked for the servers", () => {
+  it("refuses an invalid server line every time that its servers are accessed", () => {
     const odd = configOf("backend api\n  server m1\n");
     const refusal = { name: "Refusal", message: /line 2 .*without a name/ };
     assert.throws(() => serverEntries(odd), refusal);
     assert.throws(() => serverEntries(odd), refusal);
   });
 
-  it("shows only its files to whoever walks over the facts, also when its lines were read", () => {
+  it("has only `files` as an enumerable property, even after its lines were parsed", () => {
     assert.equal(serverEntries(api).length, 2);
     assert.deepEqual(Object.keys(api), ["files"]);
   });
 });
 
-it("Preflight splits each text of haproxy into lines once", (test) => {
+it("Preflight splits each haproxy file into lines only once", (test) => {
   const { world, change } = removalPlanOf(4, [3]);
   const texts = Object.values(world.balancers).flatMap((facts) =>
     isReachable(facts) ? facts.config.files.map(({ text }) => text) : [],
@@ -56,12 +56,12 @@ it("Preflight splits each text of haproxy into lines once", (test) => {
   const { mock } = test.mock.method(String.prototype, "indexOf");
   judge(world, change, mastersOf(4));
   mock.restore();
-  // whoever splits a text looks for its first line end
+  // Splitting a text starts with a search for its first newline, so count those calls.
   const split = mock.calls.flatMap(({ this: text, arguments: [wanted, from] }) =>
     wanted === "\n" && from === 0 && /^backend /m.test(String(text)) ? [String(text)] : [],
   );
   assert.equal(texts.length, 2);
   for (const text of texts) assert.ok(split.includes(text));
-  // those two, and what they become without the master that leaves
+  // These are the two original texts, and the two texts without the leaving master.
   assert.deepEqual([split.length, new Set(split).size], [4, 4]);
 });

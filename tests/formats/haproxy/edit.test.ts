@@ -18,14 +18,14 @@ const leavingServer = "  server m1 192.168.55.12:8443 check";
 const stays = "  server m2 192.168.55.13:8443 check";
 const api = ["backend api", leavingServer, stays];
 
-/** `/etc/haproxy/0.cfg`, `1.cfg`, … with these lines. */
+/** Builds a configuration of the files `/etc/haproxy/0.cfg`, `1.cfg`, … with these lines. */
 const configOf = (...texts: string[][]): HaproxyConfig =>
   new HaproxyConfig(
     texts.map((lines, at) => ({ path: `/etc/haproxy/${at}.cfg`, text: lines.map((line) => `${line}\n`).join("") })),
   );
 
-describe("several files", () => {
-  it("lose the host's lines wherever they are; the others are the objects given", () => {
+describe("a configuration with several files", () => {
+  it("loses the host's lines in every file, and keeps unchanged files as the same objects", () => {
     const config = configOf(
       ["global"],
       api,
@@ -43,13 +43,13 @@ describe("several files", () => {
     assert.deepEqual(dropHostServers(after, leaving), { config: after, dropped: [] });
   });
 
-  it("do not continue a section", () => {
+  it("does not continue a section in the next file", () => {
     const config = configOf(["backend api", stays], [leavingServer, "backend b", stays]);
     assert.deepEqual(hostServerEntries(config, leaving), []);
     assert.deepEqual(dropHostServers(config, leaving).config, config);
   });
 
-  it("hand defaults on, and end what .if began", () => {
+  it("applies defaults to later files, but ends an .if block with its file", () => {
     const config = configOf(["defaults", "  default-server disabled", ".if 1"], api, ["defaults", "  mode tcp"], api);
     assert.deepEqual(
       serverEntries(config).map(({ file, disabled }) => `${file} ${disabled}`),
@@ -58,7 +58,7 @@ describe("several files", () => {
     assert.equal(dropHostServers(configOf([".if 1"], api), leaving).dropped.length, 1);
   });
 
-  it("know defaults by name", () => {
+  it("resolves named defaults sections", () => {
     const named = ["defaults off", "  default-server disabled", "defaults on", "backend a from off", stays];
     const derived = ["defaults more from off", "backend b", stays, "backend from", stays, "backend c from on", stays];
     const nameless = ["defaults from off", "backend d", stays];
@@ -68,7 +68,7 @@ describe("several files", () => {
     );
   });
 
-  it("keep sections of one title apart", () => {
+  it("treats sections with the same title as separate sections", () => {
     const config = configOf(api, ["backend api", leavingServer]);
     assert.throws(
       () => dropHostServers(config, leaving),
@@ -76,7 +76,7 @@ describe("several files", () => {
     );
   });
 
-  it("tell the port that is written", () => {
+  it("reports the port of each server line as it is written", () => {
     const written = ["10.0.0.1:8443", "10.0.0.1", "10.0.0.1:+1000", "[fd00::1]:22623", "[fd00::1]", "fd00::1:80"];
     const more = ["unix@/run/a:1", 'ipv4@"a.example.com:443"', "a.example.com:https"];
     assert.deepEqual(
@@ -87,7 +87,7 @@ describe("several files", () => {
     );
   });
 
-  it("are drained for the lines that are meant", () => {
+  it("disables only the selected server lines", () => {
     const both = [...api, "  server c 192.168.55.12:22623"];
     const { config, changed } = disableHostServers(configOf(both, api), leaving, true, ({ port }) => port === 8443);
     const marked = `${leavingServer} disabled #openshift-masters`;
@@ -102,7 +102,7 @@ describe("several files", () => {
     assert.deepEqual(disableHostServers(config, leaving, false).config, configOf(both, api));
   });
 
-  it("are marked in front of their comments, and what an administrator disabled stays so", () => {
+  it("gets the disabled mark before a line's comment, and keeps servers disabled that an administrator disabled", () => {
     const config = configOf([
       "backend api",
       `${leavingServer} # the first`,
@@ -131,14 +131,14 @@ describe("several files", () => {
     assert.deepEqual(disableHostServers(config, leaving, false), { config, changed: [] });
   });
 
-  it("count a line that is not meant among those that stay", () => {
+  it("counts the host's unselected lines as remaining servers", () => {
     const config = configOf(["backend api", leavingServer, "  server c 192.168.55.12:22623"]);
     assert.equal(disableHostServers(config, leaving, true, ({ port }) => port === 8443).changed.length, 1);
     assert.throws(() => disableHostServers(config, leaving, true), refusal(/0\.cfg line 2 .*last enabled/));
   });
 });
 
-describe("what names a leaving server is refused, with its file and line", () => {
+describe("a reference to a leaving server is refused, with its file and line", () => {
   const lines: string[] = [
     "use-server m1 if TRUE",
     "use-server m1 unless { src 10.0.0.0/8 }",
@@ -213,12 +213,12 @@ describe("what names a leaving server is refused, with its file and line", () =>
     "http-request deny if { str(api/m1) -m found }",
   ];
   for (const line of harmless) {
-    it(`not so ${line}`, () => {
+    it(`allows ${line}`, () => {
       assert.equal(dropHostServers(configOf([...api, line], ["frontend f", line]), leaving).dropped.length, 1);
     });
   }
 
-  it("not so what haproxy ignores where it stands", () => {
+  it("allows a reference that haproxy ignores in that section", () => {
     const ignored = ["frontend f", "use-server m1 if TRUE", "stick on src if m1", "server x 10.0.0.1 track m1"];
     assert.equal(
       dropHostServers(configOf(api, ignored, ["peers p", "server m1 10.0.0.1:1"]), leaving).dropped.length,
@@ -226,14 +226,14 @@ describe("what names a leaving server is refused, with its file and line", () =>
     );
   });
 
-  it("but in whatever section, when it says the backend", () => {
+  it("refuses a reference in any section if it includes the backend's name", () => {
     assert.throws(
       () => dropHostServers(configOf(api, ["fcgi-app a", "acl up srv_is_up(api/m1)"]), leaving),
       refusal(/1\.cfg line 2 /),
     );
   });
 
-  it("not so another backend's own m1, nor a number that keeps its server", () => {
+  it("allows another backend's server with the same name, and a server id that does not change", () => {
     const other = ["backend b", "server m1 10.0.0.1", "use-server m1 if TRUE", "acl a srv_name m1", "acl b srv_id 1"];
     const numbered = ["backend c", "server a 10.0.0.1", leavingServer, "acl first srv_id 1"];
     const fixed = ["backend d", `${leavingServer} id 7`, `${stays} id 3`, "acl a srv_id 3"];
@@ -241,7 +241,7 @@ describe("what names a leaving server is refused, with its file and line", () =>
   });
 });
 
-describe("what leads to the host without a server line is refused", () => {
+describe("a line that reaches the host without being its server line is refused", () => {
   const routes: [string, RegExp][] = [
     ["server-template m 3 api-1.internal:8443", /makes servers of master-1/],
     ["dispatch 192.168.55.12:8443", /sends traffic to master-1/],
@@ -261,13 +261,13 @@ describe("what leads to the host without a server line is refused", () => {
     });
   }
 
-  it("its own line may have a check elsewhere", () => {
+  it("allows a check address on the host's own server line", () => {
     const checked = leavingServer.replace("check", "check addr 192.168.55.12");
     assert.equal(dropHostServers(configOf(["backend a", checked, stays]), leaving).dropped.length, 1);
   });
 });
 
-describe("an address that is not written out", () => {
+describe("an address from an environment variable is refused", () => {
   for (const written of ["${M1}:8443", "$M1:8443", "'${M1}':8443", '"$M1":8443'])
     it(written, () => {
       const config = configOf(["global"], ["backend a", `server x ${written}`, stays]);
@@ -275,7 +275,7 @@ describe("an address that is not written out", () => {
     });
 });
 
-describe("bindsFor", () => {
+describe("the binds that lead to a host", () => {
   const backends = [
     "backend api",
     leavingServer,
@@ -290,7 +290,7 @@ describe("bindsFor", () => {
       (bind) => `${bind.section} ${bind.line} ${bind.address} ${bind.port}`,
     );
 
-  it("names file, section, line, address and port", () => {
+  it("include the file, section, line, address and port", () => {
     assert.deepEqual(
       bindsFor(configOf(["frontend f", "  bind *:8443 ssl crt /x", "  default_backend api"], backends), [leaving]),
       [
@@ -346,7 +346,7 @@ describe("bindsFor", () => {
   }
 });
 
-describe("properties", () => {
+describe("property tests", () => {
   const body = fc.constantFrom(
     "",
     "# note",
@@ -364,7 +364,7 @@ describe("properties", () => {
       ),
     );
 
-  it("several files are edited as their concatenation, and no other file changes", () => {
+  it("editing several files equals editing their concatenation, and leaves the other files unchanged", () => {
     fc.assert(
       fc.property(texts, (lines) => {
         const config = configOf(...lines);

@@ -34,7 +34,7 @@ function assertDropped(config: string, { who }: Form, lines: readonly number[]):
   assert.deepEqual(restoreServers(text, config, who), { text: endedAs(text, config), restored: dropped });
 }
 
-/** The host's servers go out of service and come back; nothing else changes, and no other server's state. */
+/** Asserts that disabling and enabling the host's servers changes nothing else, including other servers' states. */
 function assertSwitched(config: string, { who }: Form): void {
   const out = setDisabled(config, who, true);
   const changed = out.changed.map(({ line }) => line);
@@ -46,7 +46,7 @@ function assertSwitched(config: string, { who }: Form): void {
   assert.equal(setDisabled(out.text, who, false).text, config);
 }
 
-describe("forms of haproxy.cfg", () => {
+describe("variants of haproxy.cfg", () => {
   for (const form of forms) {
     const config = formText(form.file);
     const what = `${form.file} without ${form.who.name}`;
@@ -56,15 +56,15 @@ describe("forms of haproxy.cfg", () => {
       else assertDropped(config, form, drop);
     });
 
-    it(`${what}: out of service and back`, () => {
+    it(`${what}: can be disabled and enabled again`, () => {
       const { disabling } = form;
       if (disabling) assertRefused(() => setDisabled(config, form.who, true), disabling);
       else assertSwitched(config, form);
     });
   }
 
-  it("each file has a host of at least three, or says why not", () => {
-    // a pool of one or two cannot show that the neighbours stay; the template has as many as DNS says
+  it("each fixture has at least three server addresses, apart from the listed exceptions", () => {
+    // A smaller pool cannot show that the neighboring lines are kept. A template's servers come from DNS.
     const fewer = ["refused-template.cfg", "template-of-all.cfg", "split/haproxy.cfg"];
     for (const { file } of forms.filter((form) => !fewer.includes(form.file)))
       assert.ok(new Set(serversOf(formText(file)).map(({ address }) => address)).size >= 3, file);

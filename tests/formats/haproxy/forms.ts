@@ -1,23 +1,20 @@
-/**
- * Forms of haproxy.cfg as they are found in front of clusters, and what each editor must make of them; the files are in
- * `fixtures/haproxy/forms`.
- */
+/** Realistic variants of haproxy.cfg (in `fixtures/haproxy/forms`), and the expected result of each edit. */
 import { readFileSync } from "node:fs";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 
-/** One file and one host that leaves. Line numbers are 1-based. */
+/** A test case with one file and one leaving host (`who`). Line numbers are 1-based. */
 export interface Form {
   readonly file: string;
   readonly who: HostIdentity;
-  /** Every file that haproxy is given with `-f`, in order, or their folder; by default the file alone. */
+  /** The files, or the folder, that haproxy is started with (`-f`), in order. The default is only `file`. */
   readonly started?: readonly string[];
-  /** The lines that `dropServers` takes, or the refusal's line and words. */
+  /** The lines that `dropServers` removes, or the line and wording of the expected refusal. */
   readonly drop: readonly number[] | RefusedForm;
-  /** The refusal of `setDisabled(…, true)`, where there is one. */
+  /** The expected refusal of `setDisabled(…, true)`, if any. */
   readonly disabling?: RefusedForm;
-  /** haproxy does not start without the lines of `without`: why the refusal is there. */
+  /** The lines whose removal would stop haproxy from starting. This shows that the refusal is needed. */
   readonly without?: readonly number[];
-  /** haproxy 2.6 refuses the file as it is, 1.5 takes it. */
+  /** Set if haproxy 1.5 accepts the file but 2.6 rejects it. */
   readonly only15?: true;
 }
 
@@ -108,7 +105,7 @@ export const forms: readonly Form[] = [
     without: [15],
   },
   { file: "refused-template.cfg", who: three, drop: { line: 18, words: /from a template: "server-template m3- 1/ } },
-  // only DNS knows whether the host is in it: the plan refuses, by what the name resolves to on the load balancer
+  // Only DNS can show whether the template includes the host, so the plan checks that on the load balancer.
   { file: "template-of-all.cfg", who: three, drop: [] },
   {
     file: "refused-last-server.cfg",

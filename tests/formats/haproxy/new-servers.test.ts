@@ -1,4 +1,4 @@
-/** Server lines for a master that no pool has. */
+/** Tests adding server lines for a master that is not in any pool yet. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
@@ -13,7 +13,7 @@ const pool = (line: (n: number) => string, title = "api"): string =>
 const stock = (n: number): string => `  server master${n} 192.0.2.1${n}:8443 check`;
 const added = (text: string, whom = host): string => addHostServers(configOf(text), whom, others).files[0]?.text ?? "";
 
-describe("the line is written like the others'", () => {
+describe("the new line is modeled on the lines of the other masters", () => {
   const cases: [string, (n: number) => string, string][] = [
     ["the next number", stock, "  server master3 192.0.2.13:8443 check"],
     [
@@ -41,7 +41,7 @@ describe("the line is written like the others'", () => {
   ];
   for (const [what, line, wanted] of cases) it(what, () => assert.equal(added(pool(line)), `${pool(line)}${wanted}\n`));
 
-  it("a name that is taken is passed over, and an IPv6 address gets brackets", () => {
+  it("skips a server name that is taken, and puts an IPv6 address in brackets", () => {
     const text = `${pool(stock)}  server master3 192.0.2.99:8443 check backup\n`;
     assert.match(
       added(text, { ...host, addresses: ["2001:db8::3"] }),
@@ -49,20 +49,20 @@ describe("the line is written like the others'", () => {
     );
   });
 
-  it("with the file's line ends, also where the last line has none; taken out again, the file is as before", () => {
+  it("uses the file's line endings, even without a final newline, and removing the line restores the file", () => {
     const text = pool(stock).replaceAll("\n", "\r\n");
     assert.equal(added(text.trimEnd()), `${text}${stock(3)}`);
     assert.equal(dropHostServers(configOf(added(text)), host).config.files[0]?.text, text);
   });
 });
 
-it("every pool of the API that has all others gets it; a router's pool, and one master's own, do not", () => {
+it("adds the host to every API pool that has all other masters, but not to a router pool or a single master's pool", () => {
   const rest = `${pool((n) => stock(n).replace("8443", "443"), "router")}listen first\n  bind *:9443\n${stock(1)}\n`;
   const [api, internal] = [pool(stock), pool(stock, "internal")];
   assert.equal(added(api + rest + internal), `${api}${stock(3)}\n${rest}${internal}${stock(3)}\n`);
 });
 
-describe("a guess is refused", () => {
+describe("refuses when the new line cannot be derived with certainty", () => {
   const cases: [string, string, RegExp][] = [
     ["options differ", pool((n) => `${stock(n)} weight ${n}`), /line 4 \(listen api\) has other options than line 3/],
     ["an option of one server", pool((n) => `${stock(n)} cookie a`), /has an option that is that server's alone/],
@@ -71,7 +71,7 @@ describe("a guess is refused", () => {
   ];
   for (const [what, text, says] of cases) it(what, () => assert.throws(() => added(text), says));
 
-  it("the others are reached over another network", () => {
+  it("if the other masters are reached over another network", () => {
     const twoHomed = others.map((other, at) => ({ ...other, addresses: [`10.0.0.${at}`, ...other.addresses] }));
     assert.throws(
       () => addHostServers(configOf(pool(stock)), host, twoHomed),
@@ -79,6 +79,6 @@ describe("a guess is refused", () => {
     );
   });
 
-  it("its API is on another port", () =>
+  it("if the new master's API is on another port", () =>
     assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /another port/));
 });

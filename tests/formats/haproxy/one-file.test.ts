@@ -12,7 +12,7 @@ const host = (name: string, ...addresses: string[]): HostIdentity => ({ name, ad
 const leaving = host("master-1.example.com", "192.168.55.12");
 const refusal = (message: RegExp): { name: string; message: RegExp } => ({ name: "Refusal", message });
 
-/** A backend named `api` with the given lines; `leaving` is line 2, unless the case says otherwise. */
+/** Builds a backend named `api` with the given lines. In most cases, the leaving server is on line 2. */
 const backend = (...lines: string[]): string => ["backend api", ...lines, ""].join("\n");
 const leavingLine = "  server m1 192.168.55.12:8443 check";
 const stays = "  server m2 192.168.55.13:8443 check";
@@ -24,7 +24,7 @@ function linesExcept(text: string, ...numbers: number[]): string {
     .join("");
 }
 
-describe("dropHost takes exactly the host's lines", () => {
+describe("dropServers removes exactly the host's lines", () => {
   const files: { file: string; who: HostIdentity; lines: number[] }[] = [
     { file: "stock.cfg", who: host("ose-a.example.com", "192.168.55.8"), lines: [51] },
     { file: "stock.cfg", who: host("ose-b.example.com", "192.168.55.80"), lines: [52] },
@@ -54,7 +54,7 @@ describe("dropHost takes exactly the host's lines", () => {
     });
   }
 
-  it("names section, server and line", () => {
+  it("reports the section, server and line", () => {
     assert.deepEqual(dropServers(fixture("listen.cfg"), leaving).dropped, [
       { section: "listen api", server: "master-1.example.com", line: 19 },
       { section: "backend konnectivity", server: "a", line: 26 },
@@ -106,13 +106,13 @@ describe("dropHost takes exactly the host's lines", () => {
     'bad "quote 192.168.55.12',
   ];
   for (const line of others) {
-    it(`leaves ${JSON.stringify(line)}`, () => {
+    it(`keeps ${JSON.stringify(line)}`, () => {
       const config = backend(line, stays);
       assert.deepEqual(dropServers(config, leaving), { text: config, dropped: [] });
     });
   }
 
-  it("only looks into backends and listens", () => {
+  it("searches only backend and listen sections", () => {
     const config = `peers p\n server master-1.example.com 192.168.55.12:1024\nring r\n${leavingLine}\n${backend(leavingLine, stays)}`;
     assert.deepEqual(
       dropServers(config, leaving).dropped.map(({ line }) => line),
@@ -120,7 +120,7 @@ describe("dropHost takes exactly the host's lines", () => {
     );
   });
 
-  it("takes a stock name for a position, not for a host", () => {
+  it("does not identify a host by a default server name such as master1", () => {
     const config = backend(
       "server master0 10.0.0.11:8443",
       "server master1 10.0.0.12:8443",
@@ -139,7 +139,7 @@ describe("dropHost takes exactly the host's lines", () => {
   });
 });
 
-describe("dropHost refuses", () => {
+describe("dropServers refuses", () => {
   const cases: { why: string; lines: string[]; message: RegExp }[] = [
     { why: "an empty backend", lines: [leavingLine], message: /line 2 \(backend api\).*no server that takes traffic;/ },
     {
@@ -206,13 +206,13 @@ describe("dropHost refuses", () => {
     it(why, () => assert.throws(() => dropServers(backend(...lines), leaving), refusal(message)));
   }
 
-  it("but not for another backend's server of the same name, an unused default or nbsrv", () => {
+  it("but not for a server with the same name in another backend, an unused default or nbsrv", () => {
     const more = "backend b\nserver m1 10.0.0.1\nserver m9 10.0.0.9 track m1\nuse-server m1 if { nbsrv(api) lt 2 }\n";
     const config = backend(leavingLine, stays, "acl few nbsrv(api) lt 2") + more;
     assert.equal(dropServers(config, leaving).dropped.length, 1);
   });
 
-  it("but not when what refers to it leaves too", () => {
+  it("but not when the referring line is removed too", () => {
     const config = `${backend(leavingLine, stays)}backend b\nserver a 192.168.55.12:1 track api/m1\nserver b 10.0.0.1:1\n`;
     assert.equal(dropServers(config, leaving).dropped.length, 2);
   });
@@ -221,12 +221,12 @@ describe("dropHost refuses", () => {
 describe("serversFor", () => {
   const config = `${backend("server m0 10.0.0.1:8443\nserver x master-1.example.com:8443 disabled\nserver m1 192.168.55.12:8443 check")}listen b\nserver master-1.example.com 192.168.55.12:22623\nserver m12 192.168.55.120:1\n`;
   const host = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
-  it("every line of the host, by name and by address, in file order", () =>
+  it("returns every line of the host, matched by name and by address, in file order", () =>
     assert.deepEqual(
       serversFor(config, host).map(({ section, server, disabled }) => `${section}/${server} ${disabled}`),
       ["backend api/x true", "backend api/m1 false", "listen b/master-1.example.com false"],
     ));
-  it("as serversOf has them, and none of another host", () => {
+  it("returns the same entries as serversOf, and none of another host", () => {
     const all = serversOf(config);
     for (const entry of serversFor(config, host))
       assert.deepEqual(
@@ -238,7 +238,7 @@ describe("serversFor", () => {
 });
 
 describe("serversOf", () => {
-  it("lists backends and listens in file order", () => {
+  it("lists the servers of backend and listen sections in file order", () => {
     assert.deepEqual(
       serversOf(fixture("stock.cfg")).map((each) => [
         each.section,
@@ -297,7 +297,7 @@ describe("setDisabled", () => {
     ["\tserver m1 192.168.55.12:8443", `\tserver m1 192.168.55.12:8443${mark}`],
   ];
   for (const [before, after] of cases) {
-    it(`marks ${JSON.stringify(before)} and takes the mark off`, () => {
+    it(`adds the mark to ${JSON.stringify(before)} and removes it again`, () => {
       const on = setDisabled(backend(stays, before), leaving, true);
       assert.deepEqual(on, {
         text: backend(stays, after),
@@ -318,7 +318,7 @@ describe("setDisabled", () => {
     assert.equal(setDisabled(backend(leavingLine, `${stays} backup`), leaving, true).changed.length, 1);
   });
 
-  it("refuses what is conditional", () => {
+  it("refuses a line inside an .if block", () => {
     assert.throws(
       () => setDisabled(backend(stays, ".if 1", leavingLine, ".endif"), leaving, true),
       refusal(/line 4 .*\.if/),
@@ -326,7 +326,7 @@ describe("setDisabled", () => {
   });
 });
 
-describe("properties", () => {
+describe("property tests", () => {
   const noise = fc.constantFrom(
     "",
     "\t",
@@ -361,7 +361,7 @@ describe("properties", () => {
     });
   const who = host("master-1.example.com", "192.168.55.12", "fd00::12");
 
-  it("only whole lines leave, once, and come back as they were", () => {
+  it("removal deletes only whole lines, is idempotent, and can be undone exactly", () => {
     fc.assert(
       fc.property(config, (text) => {
         const once = dropServers(text, who);
@@ -400,7 +400,7 @@ describe("properties", () => {
   });
 });
 
-describe("statsOf", () => {
+describe("parsing the output of show stat", () => {
   it("reads haproxy 1.5 and 2.6", () => {
     const expected = [
       { backend: "atomic-openshift-api", server: "master0", status: "UP", sessions: 12, check: "" },
@@ -416,7 +416,7 @@ describe("statsOf", () => {
     assert.deepEqual(statsOf(csv), [{ backend: "api", server: "m0", status: "UP", sessions: 4, check: "" }]);
   });
 
-  it("refuses what is no table, or is cut off", () => {
+  it("refuses output that is not a table, or is truncated", () => {
     assert.throws(() => statsOf("Unknown command. Please enter one of:\n"), refusal(/no header.*Unknown command/));
     assert.throws(() => statsOf(""), refusal(/no header/));
     assert.throws(() => statsOf("# pxname,svname,scur,status\napi,m0,4\n"), refusal(/line 2 .*cut off/));

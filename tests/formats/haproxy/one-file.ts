@@ -1,4 +1,4 @@
-/** haproxy's configuration as one text. */
+/** Test helpers that apply the haproxy editors to a configuration with a single file. */
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import {
   type FileEntry,
@@ -15,31 +15,28 @@ import { knownLinesOf, restoreHostServers } from "../../../providers/formats/hap
 
 const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "haproxy.cfg", text }]);
 
-/** `dropHostServers` for the only file there is. Nothing dropped: the text is the one given. */
+/** Calls `dropHostServers` on a single file. If nothing is removed, the text is returned unchanged. */
 export function dropServers(config: string, host: HostIdentity): { text: string; dropped: ServerPlace[] } {
   const { config: after, dropped } = dropHostServers(configOf(config), host);
   return { text: textOfOnlyFile(after), dropped: dropped.map(placeIn) };
 }
 
-/** `serverEntries` for the only file there is. */
+/** Calls `serverEntries` on a single file. */
 export function serversOf(config: string): ServerEntry[] {
   return serverEntries(configOf(config)).map(entryIn);
 }
 
-/** `hostServerEntries` for the only file there is. */
+/** Calls `hostServerEntries` on a single file. */
 export function serversFor(config: string, host: HostIdentity): ServerEntry[] {
   return hostServerEntries(configOf(config), host).map(entryIn);
 }
 
-/**
- * Whether any backend or listen section still has the host.
- * @throws Refusal as `dropHostServers`, when that cannot be told.
- */
+/** Checks whether any backend or listen section still has the host. @throws Refusal as `serversOfHost` does */
 export function hasHost(config: string, host: HostIdentity): boolean {
   return serversFor(config, host).length > 0;
 }
 
-/** `disableHostServers` for the only file there is. */
+/** Calls `disableHostServers` on a single file. */
 export function setDisabled(
   config: string,
   host: HostIdentity,
@@ -49,7 +46,7 @@ export function setDisabled(
   return { text: textOfOnlyFile(after), changed: changed.map(placeIn) };
 }
 
-/** `restoreHostServers` for the only file there is, by what `knownLinesOf` kept of the previous text. */
+/** Calls `restoreHostServers` on a single file, with the lines that `knownLinesOf` records from the previous text. */
 export function restoreServers(
   config: string,
   previous: string,
@@ -63,9 +60,7 @@ export function restoreServers(
   return { text: textOfOnlyFile(after), restored: restored.map(placeIn) };
 }
 
-/**
- * `previous` as it comes back into what was left of it: if its last line had no end, it has that of the line above now.
- */
+/** Returns the text expected after a restore. A restored last line that had no line ending gets that of the line above. */
 export const endedAs = (left: string, previous: string): string =>
   previous.endsWith("\n") ? previous : previous + (/\r?\n$/.exec(left)?.[0] ?? "");
 

@@ -1,4 +1,4 @@
-/** The scripts for a load balancer with the real python3, socat and ss, against sockets of the test. */
+/** Runs the load balancer scripts with the real python3, socat and ss, against sockets that the test opens. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * Every form of haproxy.cfg, asked of a real haproxy: it takes the file, and what the editors make of it. Nothing is
- * started: `haproxy -c` reads and ends. The binary is the PATH's, or the one that OPENSHIFT_MASTERS_TEST_HAPROXY names.
+ * Checks that a real haproxy accepts every variant of haproxy.cfg, before and after the edits. `haproxy -c` only
+ * validates and starts nothing. The binary is taken from OPENSHIFT_MASTERS_TEST_HAPROXY, or else from the PATH.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -17,7 +17,7 @@ const haproxy =
 const version = haproxy === undefined ? "" : spawnSync(haproxy, ["-v"], { encoding: "utf8" }).stdout;
 const [, major = "0", minor = "0"] = /version (\d+)\.(\d+)/.exec(version) ?? [];
 const skip = haproxy === undefined ? "there is no haproxy here (apt-get install haproxy)" : false;
-/** An older one does not take every form itself. */
+/** Versions before 2.6 reject some of the variants even without an edit. */
 const isOld = Number(major) * 100 + Number(minor) < 206;
 
 const source = join(import.meta.dirname, "../../fixtures/haproxy/forms");
@@ -27,7 +27,7 @@ before(() => {
   if (skip === false) throwAwayCertificate();
 });
 
-/** What /etc/haproxy holds on the balancers whose files these are; haproxy -c reads them. */
+/** Creates the certificate files that the fixtures refer to, because `haproxy -c` reads them. */
 function throwAwayCertificate(): void {
   const [key, certificate] = [join(formsCopy, "api.key"), join(formsCopy, "ca.crt")];
   const subject = [
@@ -46,8 +46,8 @@ function throwAwayCertificate(): void {
 }
 
 /**
- * The file's meaning is kept; what this machine lacks (certificates, the user haproxy) and 2.6 no longer reads (an
- * address behind a section's name) is put another way.
+ * Adapts a file without changing its meaning. It replaces what this machine lacks (certificates, the user haproxy) and
+ * what haproxy 2.6 no longer accepts (an address in a section header).
  */
 function forThisMachine(text: string): string {
   return text
@@ -62,10 +62,7 @@ interface CheckAnswer {
 }
 const answers = new Map<string, CheckAnswer>();
 
-/**
- * What `haproxy -c` says with `text` in the form's place; several forms share a file, and each text is asked about
- * once.
- */
+/** Runs `haproxy -c` with `text` in place of the form's file. Results are cached, since several forms share a file. */
 function checkForm(form: Form, text: string): CheckAnswer {
   const key = `${form.file}\n${text}`;
   const answer = answers.get(key) ?? runHaproxyCheck(form, text);
@@ -92,7 +89,7 @@ function assertTaken(form: Form, text: string): void {
 
 const refusesAsItIs = (form: Form): boolean => form.only15 === true && !isOld;
 
-/** What is asked about a form; not where this haproxy does not take the file as it is. */
+/** Defines a test for a form. It is skipped if an old haproxy rejects the unedited file. */
 function testOf(form: Form, name: string, ask: (text: string) => void): void {
   test(name, (t) => {
     const text = formText(form.file);
@@ -102,7 +99,7 @@ function testOf(form: Form, name: string, ask: (text: string) => void): void {
   });
 }
 
-describe("real haproxy takes", { skip }, () => {
+describe("a real haproxy accepts", { skip }, () => {
   for (const form of forms) {
     const { file, who, drop, disabling } = form;
     testOf(form, `${file} as it is, and out of service ${who.name}`, (text) => {
@@ -113,7 +110,7 @@ describe("real haproxy takes", { skip }, () => {
     if ("words" in drop) continue;
     testOf(form, `${file} without ${who.name}`, (text) => {
       const dropped = dropServers(text, who).text;
-      // the line that goes may be the one without its end: then the file is whole again
+      // If the removed line is the last one, which lacks its newline, the file becomes valid again.
       if (refusesAsItIs(form) && !dropped.endsWith("\n")) assert.notEqual(checkForm(form, dropped).status, 0);
       else assertTaken(form, dropped);
     });

@@ -18,10 +18,10 @@ const m = (n: number, options = ""): string => `  server m${n} 192.168.55.1${n +
 const fileWithLines = (...lines: string[]): ConfigFile => ({ path, text: lines.map((line) => `${line}\n`).join("") });
 const configOf = (...files: ConfigFile[]): HaproxyConfig => new HaproxyConfig(files);
 const backend = (...lines: string[]): ConfigFile => fileWithLines("backend api", ...lines);
-/** sha256 of the line, as `printf %s <line> | sha256sum` prints it, cut to four digits. */
+/** The first four digits of the line's sha256, as printed by `printf %s <line> | sha256sum`. */
 const blank = "~e3b0";
 
-/** What somebody took out by hand. */
+/** Simulates an administrator who deletes a line manually. */
 const withoutLine = ({ text, ...file }: ConfigFile, part: string): ConfigFile => ({
   ...file,
   text: text
@@ -30,8 +30,8 @@ const withoutLine = ({ text, ...file }: ConfigFile, part: string): ConfigFile =>
     .join(""),
 });
 
-describe("knownLinesOf", () => {
-  it("shows server lines, and of the three lines around them a hash", () => {
+describe("recording a host's sections", () => {
+  it("stores server lines as text, and the three lines on each side as hashes", () => {
     const filler = ["  a", "  b", "  c", "", "", ""];
     const knownLines = knownLinesOf(configOf(backend(...filler, m(1), ...filler)), [rememberedHost]);
     assert.deepEqual(knownLines, {
@@ -39,7 +39,7 @@ describe("knownLinesOf", () => {
     });
   });
 
-  it("has the sections of the hosts, under names of their own", () => {
+  it("stores each section of the hosts under a unique key", () => {
     const other: HostIdentity = { name: "o", addresses: ["192.168.55.13"] };
     const config = configOf(
       fileWithLines("backend api", m(1), "backend b", m(2), "backend c", m(3), "backend api", m(1)),
@@ -59,7 +59,7 @@ describe("knownLinesOf", () => {
     assert.deepEqual(keys(), []);
   });
 
-  it("holds nothing secret", () => {
+  it("stores no secrets", () => {
     const secret = m(2, " check password geheim");
     const kept = JSON.stringify(
       knownLinesOf(configOf(backend("  stats auth admin:geheim", m(1), secret)), [rememberedHost]),
@@ -72,7 +72,7 @@ describe("knownLinesOf", () => {
   });
 });
 
-describe("restoreIn", () => {
+describe("restoring server lines", () => {
   const previous = backend("  mode tcp", m(0), "# first", m(1), m(2), m(3));
   const knownLines = knownLinesOf(configOf(previous), [rememberedHost]);
   const cases: { why: string; now: ConfigFile; after: ConfigFile }[] = [
@@ -118,7 +118,7 @@ describe("restoreIn", () => {
     });
   }
 
-  it("names file, section, server and line as they are afterwards", () => {
+  it("reports the file, section, server and line as they are after the restore", () => {
     const [first, second] = [
       backend(m(0), m(1), m(2), m(1).replace("m1", "n1")),
       { path: "/b", text: `listen l\n${m(1)}\n` },
@@ -137,7 +137,7 @@ describe("restoreIn", () => {
     ]);
   });
 
-  it("puts back one of two lines, and knows sections of one title apart", () => {
+  it("restores one of two lines, and distinguishes sections with the same title", () => {
     const twice = fileWithLines(
       "backend api",
       m(0),
@@ -158,7 +158,7 @@ describe("restoreIn", () => {
     );
   });
 
-  it("only brings the host asked for, and no line that is a hash", () => {
+  it("restores only the requested host, and no line that is stored as a hash", () => {
     const secret = m(1, " check token geheim");
     const file = backend(m(0), secret, m(2));
     const remembered = knownLinesOf(configOf(file), [rememberedHost, { name: "o", addresses: ["192.168.55.13"] }]);
@@ -173,7 +173,7 @@ describe("restoreIn", () => {
     );
   });
 
-  it("ends a line as its neighbours end, also in a file of two kinds", () => {
+  it("uses the line ending of the neighboring lines, even in a file with mixed line endings", () => {
     const dos = { path, text: `backend a\r\n${m(0)}\r\n${m(1)}\r\n${m(2)}\r\nbackend b\n${m(0)}\n${m(1)}\n` };
     assert.deepEqual(
       restoreHostServers(
@@ -185,7 +185,7 @@ describe("restoreIn", () => {
     );
   });
 
-  it("finds the place among lines that are all the same", () => {
+  it("finds the position among identical lines", () => {
     const blanks = ["", "", "", "", "", ""];
     for (const file of [
       backend(...blanks, m(1), m(2)),
@@ -234,7 +234,7 @@ describe("restoreIn", () => {
     const restore = (before: HaproxyConfig, now: HaproxyConfig) =>
       restoreHostServers(now, knownLinesOf(before, [rememberedHost]), rememberedHost);
 
-    it("finds its neighbours by their addresses, and comes back only once", () => {
+    it("finds the neighbors by their addresses, and restores the line only once", () => {
       const before = numbered([10, 11, 12, 13, 14]);
       const { config, restored } = restore(before, numbered([11, 13, 14]));
       assert.deepEqual(
@@ -269,7 +269,7 @@ describe("restoreIn", () => {
     });
   });
 
-  it("does not refuse behind an .endif, nor for what is no longer needed", () => {
+  it("does not refuse a position after .endif, or a missing section when there is nothing to restore", () => {
     assert.equal(
       restoreHostServers(configOf(backend(".if 1", "  x", ".endif", m(0))), knownLines, rememberedHost).restored.length,
       1,
@@ -286,7 +286,7 @@ describe("restoreIn", () => {
     assert.deepEqual(restoreHostServers(configOf(fileWithLines("global")), {}, rememberedHost).restored, []);
   });
 
-  it("refuses a remembered line that haproxy would not read as one", () => {
+  it("refuses a recorded line that haproxy would not read as a single line", () => {
     const odd: KnownLines = { [`${path} backend api`]: `${m(0)}\n${m(1)} \\` };
     assert.throws(
       () => restoreHostServers(configOf(backend(m(0))), odd, rememberedHost),
@@ -294,7 +294,7 @@ describe("restoreIn", () => {
     );
   });
 
-  it("gives the fixtures back", () => {
+  it("restores the fixtures to their original text", () => {
     for (const [name, address] of [
       ["stock.cfg", "192.168.55.8"],
       ["stock.cfg", "192.168.55.80"],
@@ -312,7 +312,7 @@ describe("restoreIn", () => {
   });
 });
 
-describe("properties", () => {
+describe("property tests", () => {
   const options = fc.constantFrom("", " check", "\tcheck inter 2s  ", " check # the first", " weight 5", " backup");
   const server = fc.record({ n: fc.nat({ max: 2 }), options });
   const other = fc.constantFrom("", "", "", "  mode tcp", "# m", "    # server m1 192.168.55.12:8443");
@@ -325,7 +325,7 @@ describe("properties", () => {
   const addressOf = (n: number): string => `192.168.55.1${n}`;
   const hosts = [0, 1, 2].map((n): HostIdentity => ({ name: `h${n}`, addresses: [addressOf(n)] }));
 
-  it("what a host lost by hand comes back byte for byte, whoever else is remembered", () => {
+  it("manually deleted lines are restored byte for byte, whichever other hosts are recorded", () => {
     fc.assert(
       fc.property(world, fc.nat({ max: 2 }), ({ files: sections, eol }, who) => {
         const lines = sections.map((file) =>

@@ -10,7 +10,7 @@ const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.1
 const everywhere: HostIdentity = { name: "m1", addresses: [] };
 const hosts: HostIdentity[] = [1, 2, 3].map((n) => ({ name: `other-${n}`, addresses: [`10.0.0.${n}`] }));
 
-/** 2,000 backends of ten lines, each naming one of its servers; three of them have the host. */
+/** 2,000 backends of ten lines, each with a reference to one of its servers. Three of them contain the host. */
 const lines = Array.from({ length: 2_000 }, (_, n) => [
   `backend b${n}`,
   "  balance source",
@@ -23,7 +23,7 @@ const lines = Array.from({ length: 2_000 }, (_, n) => [
   "  timeout server 300s",
 ]).flat();
 const longFiles: ConfigFile[] = [{ path: "/etc/haproxy/haproxy.cfg", text: lines.map((line) => `${line}\n`).join("") }];
-/** Reading the lines is part of every measured work. */
+/** Returns an unparsed configuration, so that every measurement includes the parsing. */
 const unread = (some: readonly ConfigFile[]): HaproxyConfig => new HaproxyConfig(some);
 const firstText = (them: readonly ConfigFile[]): string => them[0]?.text ?? "";
 const mark = (line: string): string =>
@@ -31,17 +31,14 @@ const mark = (line: string): string =>
 const linesWithout = (part: string): string[] => lines.filter((line) => !line.includes(part));
 const joinedLines = (some: readonly string[]): string => some.map((line) => `${line}\n`).join("");
 
-/**
- * Milliseconds: several times what it takes, since machines differ; whatever grows faster than the file takes more by
- * far.
- */
+/** The time limits are several times the usual duration, since machines differ. Worse than linear time exceeds them. */
 describe("20,000 lines", () => {
   const knownLines = knownLinesOf(unread(longFiles), [leaving, ...hosts]);
   const lost = [
     { ...longFiles[0], path: "/etc/haproxy/haproxy.cfg", text: joinedLines(linesWithout("192.168.55.12")) },
   ];
 
-  it("are changed where they should be", () => {
+  it("are edited at the right places", () => {
     assert.ok(lines.length > 20_000);
     assert.equal(firstText(dropHostServers(unread(longFiles), leaving).config.files), firstText(lost));
     assert.equal(
@@ -62,14 +59,14 @@ describe("20,000 lines", () => {
     ["restoreIn", () => restoreHostServers(unread(lost), knownLines, leaving)],
   ];
   for (const [name, work] of works) {
-    it(`${name} takes no time that anybody notices`, (test) => {
+    it(`${name} takes less than 200 ms`, (test) => {
       const taken = effort(200, work);
       test.diagnostic(`${taken.toFixed(1)} ms`);
       assert.ok(taken < 200, `${taken} ms`);
     });
   }
 
-  it("take no more than some times that when every section is concerned", (test) => {
+  it("are edited in less than 2 s when every section contains the host", (test) => {
     const all = knownLinesOf(unread(longFiles), [everywhere]);
     const after = dropHostServers(unread(longFiles), everywhere).config.files;
     assert.equal(firstText(after), joinedLines(linesWithout("server m1")));

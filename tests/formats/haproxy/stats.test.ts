@@ -1,6 +1,6 @@
 /**
- * What `statsOf` makes of the statistics of real haproxies in every state a removal goes through; where the files come
- * from: fixtures/haproxy/README.md.
+ * Tests `statsOf` on the output of real haproxy versions, in every state that a removal goes through. See
+ * fixtures/haproxy/README.md for the origin of the files.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { statsOf } from "../../../providers/formats/haproxy/stats.ts";
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/haproxy/${name}`, import.meta.url), "utf8");
 
-/** File → `server: status, open sessions`, in file order. */
+/** Maps each file to its expected rows, as `server: status, open sessions` in file order. */
 const expected: Record<string, string> = {
   "show-stat-2.6-first-checks.csv":
     "master0: UP 1/3, 0; master1: UP 1/3, 0; master2: UP, 0; master3: no check, 0; master4: MAINT, 0; " +
@@ -38,19 +38,19 @@ const expected: Record<string, string> = {
     "master5: UP 1/3, 0; master6: UP 1/3, 0; master7: no check, 0; master8: UP 1/3, 0; console5: UP, 0; console6: UP 1/3, 0",
 };
 
-describe("statsOf", () => {
+describe("parsing recorded output of show stat", () => {
   for (const [file, servers] of Object.entries(expected))
     it(file, () => {
       const rows = statsOf(fixture(file)).map(({ server, status, sessions }) => `${server}: ${status}, ${sessions}`);
       assert.equal(rows.join("; "), servers);
     });
 
-  it("takes no other answer for a table", () => {
+  it("refuses other responses of the stats socket", () => {
     for (const file of ["unknown-command-1.5.txt", "set-server-2.6-unknown.txt", "disable-server-user-level.txt"])
       assert.throws(() => statsOf(fixture(file)), { name: "Refusal", message: /no header/ });
   });
 
-  it("the columns a state is read from stand where they always did", () => {
+  it("the columns that are used have the same position in every recorded version", () => {
     const places = (file: string): number[] => {
       const header = fixture(file).split("\n")[0]?.replace("# ", "").split(",") ?? [];
       return ["pxname", "svname", "scur", "status", "type", "check_status", "last_chk"].map((n) => header.indexOf(n));

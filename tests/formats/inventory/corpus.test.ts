@@ -1,4 +1,4 @@
-/** Every layout of tests/fixtures/inventory without one host: exactly these lines are gone, or replaced by those. */
+/** Removes one host from every inventory in tests/fixtures/inventory, and checks exactly which lines change. */
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, it } from "node:test";
@@ -12,7 +12,7 @@ const called = (name: string) => ({ name, addresses: [] });
 
 interface ExpectedLines {
   readonly host?: { readonly name: string; readonly addresses: readonly string[] };
-  /** 1-based line of the file → what stands there afterwards, without line end. */
+  /** Maps a 1-based line number to the lines that replace it, without line endings. */
   readonly lines: Readonly<Record<number, readonly string[]>>;
 }
 const linesGone = (...lines: number[]): ExpectedLines => ({
@@ -81,7 +81,7 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
     { host: called("m1"), lines: { 2: ["m[2:3] k=1"], 17: ["m[3:9:2]:22"], 20: [] } },
   ],
   "anchors.yml": [
-    // the first master has the anchor that the others use
+    // The first master defines the anchor that the others use.
     {
       host: called("master-0.example.com"),
       lines: {
@@ -130,7 +130,7 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
   "ranges.ini": [{ host: called("late.test.example.com"), lines: { 16: [] } }],
 };
 
-describe("the corpus", () => {
+describe("the fixture inventories", () => {
   for (const [name, all] of Object.entries(corpus))
     for (const { host = leaving, lines } of all)
       it(`${name} without ${host.name}`, () => {
@@ -145,5 +145,5 @@ describe("the corpus", () => {
         assert.equal(editInventory(after, inventoryForm({ path: name, text: before }), [host]).text, after);
       });
 
-  it("is all of it", () => assert.deepEqual(readdirSync(folder).sort(), Object.keys(corpus).sort()));
+  it("are all covered by these cases", () => assert.deepEqual(readdirSync(folder).sort(), Object.keys(corpus).sort()));
 });

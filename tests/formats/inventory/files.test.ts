@@ -1,4 +1,4 @@
-/** Several files that are one inventory: which are edited, in which order, and what is proved over all of them. */
+/** Tests inventories with several files: which files are edited, in which order, and how the result is verified. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { surplusCopies } from "../../../providers/cluster/inventory/facts.ts";
@@ -31,8 +31,8 @@ const edits = (
   ).edits.map(({ path, text }) => [path, text]);
 const first = (name: string): FirstOfGroup => ({ group: "masters", host: { name, addresses: [] } });
 
-describe("several files are one inventory", () => {
-  it("the host leaves each that names it, and groups of one file may be declared in another", () =>
+describe("an inventory with several files", () => {
+  it("loses the host in every file that lists it, even if a file's groups are declared in another file", () =>
     assert.deepEqual(
       edits(
         {
@@ -49,7 +49,7 @@ describe("several files are one inventory", () => {
       ],
     ));
 
-  it("an alias is taken out of every file, and of the one that tells its address last", () => {
+  it("loses an alias in every file, and in the file that gives its address last", () => {
     const texts = {
       a: "[masters]\nalias ansible_host=10.0.0.9\nm1\n",
       b: "[etcd]\nalias\nm1\n",
@@ -60,14 +60,14 @@ describe("several files are one inventory", () => {
       made.map(([path]) => path),
       ["b", "c", "a"],
     );
-    // whatever was written before a kill, the rest is still found
+    // After a kill at any point, the remaining edits are still found.
     for (const count of [1, 2]) {
       const half = { ...texts, ...Object.fromEntries(made.slice(0, count)) } as Record<string, string>;
       assert.deepEqual(edits(half, ["m2"]), made.slice(count));
     }
   });
 
-  it("the first of a group moves within the file that begins it", () => {
+  it("moves a group's new first host within the file in which the group begins", () => {
     const texts = { a: "[masters]\nm1\nm2\nm3\n", b: "[masters]\nm4\n" };
     assert.deepEqual(edits(texts, ["m3"], [first("m2")]), [["a", "[masters]\nm2\nm1\n"]]);
     assert.throws(() => edits(texts, ["m3"], [first("m4")]), /which begins in a, and m4 is in another file/);
@@ -83,15 +83,15 @@ describe("several files are one inventory", () => {
     ],
   ];
   for (const [what, texts, why] of refused)
-    it(`refused: ${what}`, () => assert.throws(() => edits(texts, ["m2"]), why));
+    it(`refuses: ${what}`, () => assert.throws(() => edits(texts, ["m2"]), why));
 
-  it("two names of one address at the same line of two files are one host", () =>
+  it("treats two names with the same address and line number in different files as one host", () =>
     assert.deepEqual(edits({ a: "[m]\nx ansible_host=10.0.0.9\n", b: "[m]\ny ansible_host=10.0.0.9\n" }, ["m2"]), [
       ["a", "[m]\n"],
       ["b", "[m]\n"],
     ]));
 
-  it("order and groups over all of them", () => {
+  it("resolves host order and groups across all files", () => {
     const all = readInventories(asNamedTexts({ a: "[masters]\nm2\n", b: "[masters]\nm1\n[etcd]\nm1\n" }));
     const hosts = ["m1", "m2", "m3"].map((name) => ({ name, addresses: [] }));
     assert.deepEqual(hostsInGroupOrder(all, "masters", hosts), ["m2", "m1"]);
@@ -99,7 +99,7 @@ describe("several files are one inventory", () => {
   });
 });
 
-describe("AnsibleInventory of a folder", () => {
+describe("AnsibleInventory with an inventory folder", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const texts = [
     "[masters]\nmaster-[0:3].example.com\n",
@@ -118,7 +118,7 @@ describe("AnsibleInventory of a folder", () => {
     settings: { ...change.settings, backup: { ...change.settings.backup, keep } },
   });
 
-  it("is one step for each file that changes, and converges from any of them", () => {
+  it("plans one step for each changed file, and can resume after any of them", () => {
     const steps = planInventory(folder, change);
     assert.deepEqual(
       steps.map(({ title }) => title),
@@ -128,7 +128,7 @@ describe("AnsibleInventory of a folder", () => {
     assert.deepEqual(planInventory(half, change), steps.slice(1));
     assert.deepEqual(planInventory(steps.reduce(worldAfter, folder), change), []);
   });
-  it("shows how many copies are kept, and which go", () => {
+  it("shows how many backup copies are kept, and which are deleted", () => {
     assert.match(renderSteps(planInventory(folder, keeping(7))), /kept beside it; 7 such copies are, the newest\)/);
     const [step] = planInventory(folder, keeping(2));
     assert.ok(step?.do === "edit-inventory");
@@ -152,7 +152,7 @@ describe("AnsibleInventory of a folder", () => {
       ],
     },
   };
-  it("variables of a host that leaves are told, and moved only when asked", () => {
+  it("reports the host_vars of a leaving host, and moves them only if configured", () => {
     const messageFrom = (wanted: typeof change) =>
       judge(beside, wanted, stayingAs(change, "master")).notes.filter((note) => /_vars/.test(note));
     const inventory = { ...change.settings.inventory, moveHostVars: true };
@@ -183,6 +183,6 @@ describe("AnsibleInventory of a folder", () => {
       ["edit-inventory"],
     );
   });
-  it("its masters are found in whichever file", () =>
+  it("finds the masters in any of the files", () =>
     assert.deepEqual(judge(folder, change, stayingAs(change, "master")).refusals, []));
 });

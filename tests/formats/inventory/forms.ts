@@ -1,9 +1,9 @@
-/** Inventories by chance, for fast-check: every form of host line, section and YAML mapping, put together at will. */
+/** Random inventories for fast-check, which combine every form of host line, section and YAML mapping. */
 import fc from "fast-check";
 import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
 
 const groups = ["masters", "etcd", "nodes", "new_nodes", "glusterfs", "OSEv3", "ungrouped", "all"] as const;
-/** With children of its own `ungrouped` is a riddle to Ansible itself. */
+/** `ungrouped` gets no children, because Ansible itself handles that case inconsistently. */
 const parents = groups.filter((group) => group !== "ungrouped");
 const patterns = [
   "m1",
@@ -33,7 +33,7 @@ const keys = [
   "ansible_ssh_pass",
 ] as const;
 
-/** As it stands behind `=` on a host line. */
+/** Values as they are written after `=` on a host line. */
 const iniWords = [
   "1",
   "0x10",
@@ -104,7 +104,7 @@ const section = fc.oneof(
       .map(([group, lines]) => [`[${group}:children]`, ...lines]),
   },
 );
-/** Mostly such as Ansible takes. */
+/** Generates INI inventories, most of which Ansible accepts. */
 export const iniInventory: fc.Arbitrary<string> = fc
   .record({
     top: fc.array(hostLine, { maxLength: 2 }),
@@ -193,7 +193,7 @@ const yamlGroup = (group: string): fc.Arbitrary<string[]> =>
         ]),
       ]),
     ]);
-/** The first group has the anchor that others use. */
+/** The first group defines the anchor that the others use. */
 function hostsMapping(lines: readonly string[], anchor: string, group: string): string[] {
   if (group === "masters")
     return [...(lines.length === 0 ? ["hosts: &shared {}"] : ["hosts: &shared"]), ...indented(lines)];

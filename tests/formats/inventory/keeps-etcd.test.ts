@@ -1,4 +1,4 @@
-/** A node leaves every group, and stays a host of `[etcd]`. */
+/** Tests a node that leaves every group except `[etcd]`. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
@@ -9,39 +9,39 @@ const edited = (text: string, form: InventoryForm = "ini"): string => editInvent
 const isRefused = (text: string, message: RegExp, form?: InventoryForm): void =>
   assert.throws(() => edited(text, form), { code: "group-shared", message });
 
-it("its line in [etcd] or below stays, the others go with the variables of a node, and then nothing is left to do", () => {
+it("keeps the host's line in [etcd] or a child group, removes its other lines and node variables, and is idempotent", () => {
   const etcd = "[etcd:children]\neast\n[east]\na\nb etcd_ip=192.0.2.2\n";
   const after = edited(`${etcd}[nodes]\n[a:c] openshift_node_group_name=x\n[infra]\nb\n`);
   assert.equal(after, `${etcd}[nodes]\na openshift_node_group_name=x\nc openshift_node_group_name=x\n[infra]\n`);
   assert.equal(edited(after), after);
 });
 
-it("a line that only gives it variables stays", () => {
+it("keeps a line that only sets variables for the host", () => {
   const top = "all:\n  hosts:\n    b: { ansible_user: ops }\n  children:\n    etcd:\n      hosts:\n        b:\n";
   const nodes = "    nodes:\n      hosts:\n        a:\n";
   assert.equal(edited(`${top}${nodes}        b:\n`, "yaml"), top + nodes);
   assert.equal(edited("b ansible_user=ops\n[etcd]\nb\n[nodes]\nb\n"), "b ansible_user=ops\n[etcd]\nb\n[nodes]\n");
 });
 
-it("a name that it has only as a node goes wholly", () => {
+it("completely removes an alias that is used only for the node", () => {
   assert.equal(edited("[etcd]\nb\n[nodes]\nworker ansible_host=192.0.2.2\n"), "[etcd]\nb\n[nodes]\n");
 });
 
-it("is refused where one line serves both", () => {
+it("refuses if one line puts the host into both groups", () => {
   const both = /b is to stay in \[etcd\] alone, and its line there puts it into \[nodes\] too/;
   isRefused("[etcd]\nb\n[nodes:children]\netcd\n", both);
   isRefused("[infra]\nb\n[nodes:children]\ninfra\n[etcd:children]\ninfra\n", both);
   isRefused("etcd:\n  hosts: &all\n    a:\n    b:\nnodes:\n  hosts: *all\n", /would leave \[etcd\] too/, "yaml");
 });
 
-it("is refused where Ansible would reach it otherwise, until its line in [etcd] says the same", () => {
+it("refuses if the host would lose a connection variable, unless its line in [etcd] sets the same value", () => {
   isRefused("[etcd]\nb\n[nodes]\nb ansible_host=192.0.2.2\n", /has its ansible_host from a group that it leaves/);
   const nodes = "[nodes]\nb\n[nodes:vars]\nansible_user=ops\nzone=a\n";
   isRefused(`[etcd]\nb\n${nodes}`, /has its ansible_user from a group that it leaves/);
   assert.doesNotMatch(edited(`[etcd]\nb ansible_user=ops\n${nodes}`), /^b$/m);
 });
 
-it("a master that stays a load balancer keeps only [lb], and needs its address there", () => {
+it("a master that remains a load balancer keeps only [lb], and needs its address in that group", () => {
   const master = { ...host, keeps: ["lb"] } as const;
   const inventory = (lines: string, lb: string): string =>
     `[masters]\na\n${lines}[etcd:children]\nmasters\n[lb]\n${lb}\n`;

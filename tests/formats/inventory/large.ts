@@ -1,4 +1,4 @@
-/** An INI inventory of many hosts, and the 1-based lines of master-1.example.com in it. */
+/** Builds a large INI inventory. `gone` has the 1-based numbers of the lines that list master-1.example.com. */
 export function largeInventory(hosts: number): { text: string; gone: number[] } {
   const masters = [0, 1, 2].map((n) => `master-${n}.example.com`);
   const nodes = Array.from({ length: hosts - masters.length }, (_, n) => {
@@ -21,7 +21,7 @@ export function largeInventory(hosts: number): { text: string; gone: number[] } 
   return { text, gone };
 }
 
-/** The same as YAML. */
+/** Builds the same inventory as YAML. */
 export function largeYamlInventory(hosts: number): string {
   const masters = [0, 1, 2].map((n) => `master-${n}.example.com:`);
   const nodes = Array.from({ length: hosts - masters.length }, (_, n) => [

@@ -28,7 +28,7 @@ m1 ansible_host=10.0.0.1 ansible_ssh_pass='${canary} x' y="{'password': '${canar
 [nodes]
 m[0:2] openshift_token=${canary}
 `;
-  it("shows host lines with their group, and nothing around them", () => {
+  it("shows host lines with their group, and no context lines", () => {
     assert.deepEqual(shown("./hosts", ini), [
       "@@ -7,1 +6,0 @@ [masters]",
       "-m1 ansible_host=10.0.0.1 ansible_ssh_pass=[masked] y=\"{'password': [masked], 'a': 1}\" # why",
@@ -39,7 +39,7 @@ m[0:2] openshift_token=${canary}
     ]);
   });
 
-  it("masks what stands below a secret key of YAML, wherever the hunk begins", () => {
+  it("masks everything nested under a secret YAML key, wherever the hunk begins", () => {
     const text = `masters:
   hosts:
     m0:
@@ -69,7 +69,7 @@ m[0:2] openshift_token=${canary}
     ]);
   });
 
-  it("is what a plan prints, with controls escaped", () => {
+  it("is printed in the plan, with control characters escaped", () => {
     const printed = renderSteps([
       {
         do: "edit-inventory",

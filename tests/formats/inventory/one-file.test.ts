@@ -15,7 +15,7 @@ const host = (name: string, ...addresses: string[]): HostIdentity => ({ name, ad
 const leaving = host("master-1.example.com", "192.168.55.12");
 const refusal = (message: RegExp): { name: string; message: RegExp } => ({ name: "Refusal", message });
 
-/** The text with some 1-based lines taken out, or replaced by others. */
+/** Returns the text with some lines (1-based) removed or replaced. */
 function withLines(text: string, replaced: Record<number, string[]>): string {
   return text
     .split(/(?<=\n)/)
@@ -25,7 +25,7 @@ function withLines(text: string, replaced: Record<number, string[]>): string {
 
 const groupsOfText = (text: string, form: InventoryForm = "ini"): Record<string, string[]> => groupsIn(text, form);
 
-/** A group without some hosts, as the file should resolve afterwards. */
+/** Returns the groups as they are expected after these hosts are removed. */
 function groupsWithout(groups: Record<string, string[]>, ...names: string[]): Record<string, string[]> {
   const rest = Object.entries(groups).map(
     ([group, hosts]) => [group, hosts.filter((name) => !names.includes(name))] as const,
@@ -33,8 +33,8 @@ function groupsWithout(groups: Record<string, string[]>, ...names: string[]): Re
   return Object.fromEntries(rest.filter(([group, hosts]) => group !== "ungrouped" || hosts.length > 0));
 }
 
-describe("dropHost of an INI inventory", () => {
-  it("takes the host's lines out of every group", () => {
+describe("removing a host from an INI inventory", () => {
+  it("removes the host's lines from every group", () => {
     for (const [file, eol] of [
       ["ose.ini", "\n"],
       ["ose-crlf.ini", "\r\n"],
@@ -52,7 +52,7 @@ describe("dropHost of an INI inventory", () => {
     }
   });
 
-  it("leaves an emptied group, and a file without the host", () => {
+  it("keeps a group that becomes empty, and does not change a file without the host", () => {
     const before = fixture("ose.ini");
     assert.deepEqual(dropFromInventory(before, host("lb.example.com"), "ini").text, withLines(before, { 28: [] }));
     assert.deepEqual(groupsOfText(dropFromInventory(before, host("lb.example.com"), "ini").text)["lb"], []);
@@ -61,7 +61,7 @@ describe("dropHost of an INI inventory", () => {
     }
   });
 
-  it("cuts ranges and keeps port, variables, indentation and comment", () => {
+  it("splits ranges and keeps the port, variables, indentation and comment", () => {
     const before = fixture("ranges.ini");
     const { text, dropped } = dropFromInventory(before, host("ose3-master2.test.example.com"), "ini");
     const cut = (n: number, tail = ""): string => `ose3-master${n}.test.example.com${tail}\n`;
@@ -81,7 +81,7 @@ describe("dropHost of an INI inventory", () => {
     );
   });
 
-  it("finds aliases by their address, on every line of that name", () => {
+  it("finds aliases by their address, and removes every line with that alias", () => {
     const before = fixture("aliases.ini");
     const { text, dropped } = dropFromInventory(before, leaving, "ini");
     assert.equal(text, withLines(before, { 3: [], 8: [], 15: [] }));
@@ -124,14 +124,14 @@ describe("dropHost of an INI inventory", () => {
     });
   }
 
-  it("cuts a range on a last line without an end", () => {
+  it("splits a range on a last line that has no line ending", () => {
     assert.equal(dropFromInventory("[g]\r\nm[1:3]", host("m2"), "ini").text, "[g]\r\nm1\r\nm3");
     assert.equal(dropFromInventory("m[1:3]", host("m2"), "ini").text, "m1\nm3");
     assert.equal(dropFromInventory("[g]\nm1", host("m1"), "ini").text, "[g]\n");
   });
 });
 
-describe("what cannot be understood is refused", () => {
+describe("invalid input is refused", () => {
   const cases: [string, RegExp][] = [
     ["[g]\nm[1:3", /line 2 .*bracket/],
     ["[g]\nm1:3]", /line 2 .*bracket/],
@@ -164,7 +164,7 @@ describe("what cannot be understood is refused", () => {
     });
   }
 
-  it("without telling what stands there", () => {
+  it("without revealing the content of the line", () => {
     for (const text of [
       "[{'bindPassword': 'CANARY'}]",
       "[g:vars]\nCANARY\n",
@@ -204,19 +204,19 @@ describe("what cannot be understood is refused", () => {
     assert.equal(dropFromInventory(text.replace("port=23", "port=22"), leaving, "ini").text, "");
   });
 
-  it("a range with quotes within, only when it has to be cut", () => {
+  it("a range that contains quotes, but only if it has to be split", () => {
     assert.throws(() => dropFromInventory('m"[1:2]"\n', host("m1"), "ini"), refusal(/line 1 .*quotes within/));
     assert.equal(dropFromInventory('m"[1:1]"\n', host("m1"), "ini").text, "");
     assert.equal(dropFromInventory('"m[1:2]" a=b\n', host("m1"), "ini").text, '"m2" a=b\n');
   });
 
-  it("what Ansible takes for the end of a line", () => {
+  it("characters that Ansible treats as a line ending", () => {
     for (const character of ["\r", "\f", "\u0085", "\u2028", "\ufeff"])
       assert.throws(() => groupsOfText(`[g]\nm1 # a${character}m2\n`), refusal(/line 2 holds the character U\+/));
   });
 });
 
-describe("the groups and their first host", () => {
+describe("the parsed groups and their first host", () => {
   const lines: [string, string[]][] = [
     ['m1 k="a\\"b # c" j=1', ["m1"]],
     ['m1 k="a\\\\" j=1', ["m1"]],
@@ -231,7 +231,7 @@ describe("the groups and their first host", () => {
     it(`read ${line} as Ansible does`, () => assert.deepEqual(groupsOfText(`[g]\n${line}\n`)["g"], hosts));
   }
 
-  it("expand ranges and children", () => {
+  it("include expanded ranges and child groups", () => {
     const groups = groupsOfText(fixture("ranges.ini"));
     assert.equal(groups["all"]?.length, 21);
     assert.deepEqual(groups["ungrouped"], ["bastion.example.com"]);
@@ -245,7 +245,7 @@ describe("the groups and their first host", () => {
     assert.deepEqual(groupsOfText(""), { all: [] });
   });
 
-  it("give both forms of one inventory the same groups", () => {
+  it("are the same for the INI and YAML versions of an inventory", () => {
     const ini = groupsOfText(fixture("ose.ini"));
     const yaml = groupsOfText(fixture("ose.yaml"), "yaml");
     assert.deepEqual(yaml["masters"], ini["masters"]);
@@ -254,11 +254,11 @@ describe("the groups and their first host", () => {
     assert.deepEqual(yaml["lb"], ["master-1.example.com"]);
   });
 
-  it("find the first host in file order", () => {
+  it("follow the file order", () => {
     const text = "[z:children]\nb\na\n[a]\nm2\nm1\n[b]\nm3\n[z]\nm9\n";
     assert.equal(firstHostIn(text, "ini", "a"), "m2");
     assert.equal(firstHostIn(text, "ini", "z"), "m9");
-    // a child that is named before its section joins where that begins
+    // A child group that is listed before its own section is attached where that section begins.
     assert.equal(firstHostIn(text.replace("[z]\nm9\n", ""), "ini", "z"), "m2");
     assert.equal(firstHostIn("[a]\nm2\n[b]\nm3\n[z:children]\nb\na\n", "ini", "z"), "m3");
     assert.equal(firstHostIn(text, "ini", "all"), "m9");
@@ -267,8 +267,8 @@ describe("the groups and their first host", () => {
   });
 });
 
-describe("restoreHost of an INI inventory", () => {
-  it("gives the fixtures back after a removal", () => {
+describe("restoring a host to an INI inventory", () => {
+  it("restores the fixtures to their original text after a removal", () => {
     for (const [file, who] of [
       ["ose.ini", leaving],
       ["ose-crlf.ini", host("master-0.example.com")],
@@ -315,12 +315,12 @@ describe("restoreHost of an INI inventory", () => {
     it(`when it ${why}`, () => assert.equal(restoreToInventory(text, previous, candidate, "ini").text, restored));
   }
 
-  it("ends a line that was the last and is not any more", () => {
+  it("adds a line ending to a line that is no longer the last", () => {
     assert.equal(restoreToInventory("[g]\na\n[h]\nb\n", "[g]\na\nm1", candidate, "ini").text, "[g]\na\nm1\n[h]\nb\n");
     assert.equal(restoreToInventory("[g]\r\na", "[g]\r\na\r\nm1", candidate, "ini").text, "[g]\r\na\r\nm1");
   });
 
-  it("counts lines in the returned text", () => {
+  it("reports line numbers that refer to the returned text", () => {
     const { text, restored } = restoreToInventory("[h]\nm0 a=b\nm2 a=b\n[g]\nm0\n", previous, candidate, "ini");
     assert.equal(text, "[h]\nm[0:2] a=b\n[g]\nm0\nm1 k=v\n");
     assert.deepEqual(restored, [
@@ -329,7 +329,7 @@ describe("restoreHost of an INI inventory", () => {
     ]);
   });
 
-  it("refuses when the group is gone", () => {
+  it("refuses when the group no longer exists", () => {
     assert.throws(
       () => restoreToInventory("[g]\n", previous, candidate, "ini"),
       refusal(/\[h\] is no longer .*line 7/),
@@ -362,7 +362,7 @@ describe("a YAML inventory", () => {
     }
   });
 
-  it("cuts a range and repeats its variables", () => {
+  it("splits a range and repeats its variables", () => {
     const before = fixture("ose.yaml");
     const pair = (name: string): string =>
       `            ${name}.example.com:\n              openshift_node_group_name: node-config-compute\n`;
@@ -387,7 +387,7 @@ describe("a YAML inventory", () => {
     assert.equal(dropFromInventory(merged, leaving, "yaml").text, withLines(merged, { 6: [], 7: [] }));
   });
 
-  it("keeps an emptied group", () => {
+  it("keeps a group that becomes empty", () => {
     const { text } = dropFromInventory(
       "masters:\n  hosts:\n    m1:\n      a: b\n  vars:\n    k: m1\n",
       host("m1"),
@@ -431,7 +431,7 @@ describe("a YAML inventory", () => {
     ["a:\n  hosts:\n    m[0:4]\n", 'a:\n  hosts:\n    {m0: {}, "m[2:4]": {}}\n'],
   ];
   for (const [text, wanted] of names)
-    it(`a name or a range without a mapping: ${JSON.stringify(text)}`, () =>
+    it(`handles a name or a range without a mapping: ${JSON.stringify(text)}`, () =>
       assert.equal(dropFromInventory(text, host("m1"), "yaml").text, wanted));
 
   const flows: [string, string][] = [
@@ -450,7 +450,7 @@ describe("a YAML inventory", () => {
     ["{\n    m0: {},\n    m1: {},\n  }", "{\n    m0: {},\n  }"],
   ];
   for (const [flow, rest] of flows)
-    it(`takes it out of ${JSON.stringify(flow)}`, () => {
+    it(`removes the host from ${JSON.stringify(flow)}`, () => {
       const file = (hosts: string) => `a:\n  hosts: ${hosts}\n  vars: {x: y}\n`;
       const { text } = dropFromInventory(file(flow), host("m1"), "yaml");
       assert.equal(text, file(rest));
@@ -458,14 +458,14 @@ describe("a YAML inventory", () => {
     });
 
   const shared: [string, string][] = [
-    // an anchor that only lines of the host use goes with it
+    // An anchor that only the host's own lines use is removed with the host.
     ["a:\n  hosts:\n    m1: &x {k: v}\nb:\n  hosts:\n    m1: *x\n    m2:\n", "a:\n  hosts:\nb:\n  hosts:\n    m2:\n"],
     [
       "a:\n  hosts: &h\n    m1:\n    m2:\nb:\n  hosts:\n    <<: *h\n    m3:\n",
       "a:\n  hosts: &h\n    m2:\nb:\n  hosts:\n    <<: *h\n    m3:\n",
     ],
     ["a: &a\n  hosts:\n    m1:\n    m2:\nb: *a\n", "a: &a\n  hosts:\n    m2:\nb: *a\n"],
-    // one that others use moves to the first of them
+    // An anchor that other lines use moves to the first of those lines.
     [
       "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x # c\n    m3: *x\n",
       "a:\n  hosts:\n    m2: &x {k: v} # c\n    m3: *x\n",
@@ -488,7 +488,7 @@ describe("a YAML inventory", () => {
     });
 });
 
-describe("properties", () => {
+describe("property tests", () => {
   const pattern = fc.constantFrom(
     "m1",
     "m2",
@@ -526,7 +526,7 @@ describe("properties", () => {
     });
   const who = fc.constantFrom(host("m1"), host("m2"), host("m01"), host("xbm1"), host("m10", "m3"));
 
-  it("a host leaves every group, nobody else does, and comes back byte for byte", () => {
+  it("a host is removed from every group without affecting other hosts, and is restored byte for byte", () => {
     fc.assert(
       fc.property(inventory, who, (text, leaving) => {
         const after = dropFromInventory(text, leaving, "ini");
@@ -541,7 +541,7 @@ describe("properties", () => {
     );
   });
 
-  it("lines that do not name the host stay as they are", () => {
+  it("lines that do not list the host are unchanged", () => {
     fc.assert(
       fc.property(inventory, who, (text, leaving) => {
         const { text: after, dropped } = dropFromInventory(text, leaving, "ini");

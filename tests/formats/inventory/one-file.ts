@@ -1,14 +1,11 @@
-/** An inventory as one text. */
+/** Test helpers that apply the inventory editors to a single file. */
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { type RestoredText, restoreNames } from "../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
 import { namesOfHost } from "../../../providers/formats/inventory/model/host-names.ts";
 import type { GroupPlace, InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
 
-/**
- * `drop` for the only file there is.
- * @throws Refusal naming the line, when Ansible would not understand it or it cannot be told which host it means.
- */
+/** Calls `drop` on a single file. @throws Refusal if a line is invalid, or it is unclear which host it refers to */
 export function dropFromInventory(
   inventory: string,
   host: HostIdentity,
@@ -18,7 +15,7 @@ export function dropFromInventory(
   return file.drop(namesOfHost(file.inventory, file.resolved, host));
 }
 
-/** `restoreNames` for the only file there is. */
+/** Calls `restoreNames` on a single file. */
 export function restoreToInventory(
   inventory: string,
   previous: string,

@@ -1,4 +1,4 @@
-/** A host leaves `[etcd]`, and stays what it is in the other groups. */
+/** Tests a host that leaves `[etcd]` but remains in its other groups. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
@@ -7,7 +7,7 @@ import type { InventoryForm } from "../../../providers/formats/inventory/model/i
 const host = { name: "b", addresses: ["192.0.2.2"], onlyEtcd: true } as const;
 const edited = (text: string, form: InventoryForm = "ini"): string => editInventory(text, form, [host]).text;
 
-it("its lines in other groups stay", () => {
+it("keeps the host's lines in other groups", () => {
   assert.equal(
     edited("[masters]\na\nb x=1\n[etcd]\nh[1:2]\nb\n[nodes]\nb\n"),
     "[masters]\na\nb x=1\n[etcd]\nh[1:2]\n[nodes]\nb\n",
@@ -16,26 +16,26 @@ it("its lines in other groups stay", () => {
   assert.equal(edited(`${yaml}    b:\n`, "yaml"), yaml);
 });
 
-it("a host of etcd alone is gone, from a group below [etcd] too, and under an alias", () => {
+it("completely removes a dedicated etcd host, also from a child group of [etcd] and under an alias", () => {
   assert.equal(
     edited("[etcd:children]\neast\n[east]\na\nsecond ansible_host=192.0.2.2\n"),
     "[etcd:children]\neast\n[east]\na\n",
   );
 });
 
-it("a master leaves every group in the same edit", () => {
+it("removes a retired master from every group in the same edit", () => {
   const { text } = editInventory("[masters]\na\nb\nc\n[etcd]\na\nb\nc\n", "ini", [host, { name: "c", addresses: [] }]);
   assert.equal(text, "[masters]\na\nb\n[etcd]\na\n");
 });
 
-it("is refused where [etcd] takes its hosts from [masters]", () => {
+it("refuses if [etcd] gets its hosts from [masters]", () => {
   assert.throws(
     () => edited("[masters]\na\nb\n[etcd:children]\nmasters\n"),
     /\[etcd\] has it through \[masters\]: list the hosts/,
   );
 });
 
-it("is refused where another role takes its hosts from [etcd], or shares its lines", () => {
+it("refuses if another role gets its hosts from [etcd], or shares its lines", () => {
   assert.throws(() => edited("[etcd]\na\nb\n[nodes:children]\netcd\n"), /would leave \[nodes\] too/);
   assert.throws(
     () => edited("masters:\n  hosts: &all\n    a:\n    b:\netcd:\n  hosts: *all\n", "yaml"),
@@ -43,6 +43,6 @@ it("is refused where another role takes its hosts from [etcd], or shares its lin
   );
 });
 
-it("is refused where it would lose a variable that its other roles may need", () => {
+it("refuses if the host would lose a variable that its other roles may need", () => {
   assert.throws(() => edited("[etcd]\na\nb ansible_user=ops\n[nodes]\nb\n"), /only its line there sets ansible_user/);
 });

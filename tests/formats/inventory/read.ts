@@ -1,4 +1,4 @@
-/** What an inventory means, for the tests: its groups, who is first in one, and a host's variables. */
+/** Test helpers that return an inventory's groups, the first host of a group, and a host's variables. */
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
 import { inventoryGroups, readInventories } from "../../../providers/formats/inventory/files.ts";
 import type { InventoryForm, Variables } from "../../../providers/formats/inventory/model/inventory.ts";
@@ -7,9 +7,9 @@ import type { ResolvedHost } from "../../../providers/formats/inventory/model/re
 export const groupsIn = (text: string, form: InventoryForm): Record<string, string[]> =>
   inventoryGroups(readInventories([{ path: form === "yaml" ? ".yml" : ".ini", text }]));
 
-/** In file order, a group's own hosts before its children's; undefined for none. */
+/** A group's own hosts come before those of its children. Returns undefined for an empty group. */
 export const firstHostIn = (text: string, form: InventoryForm, group: string): string | undefined =>
   readInventory(text, form).resolved.groups.get(group)?.hosts[0];
 
-/** Those of its groups, and over them its own. */
+/** Returns the variables of the host's groups, overridden by the host's own. */
 export const mergedVariables = ({ own, inherited }: ResolvedHost): Variables => new Map([...inherited, ...own]);

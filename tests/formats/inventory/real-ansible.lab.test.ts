@@ -1,7 +1,6 @@
 /**
- * Our reading of inventories beside Ansible's own, before and after an edit: the same hosts, groups, order and typed
- * variables, and what the one refuses the other does not take. Nothing is run: Ansible's library reads the texts in one
- * process.
+ * Compares our parser with Ansible's, before and after an edit. Both must give the same hosts, groups, order and typed
+ * variables, and reject the same input. No playbook is run: Ansible's library parses all texts in one process.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -26,16 +25,16 @@ import { mergedVariables } from "./read.ts";
 type FormText = readonly [form: InventoryForm, text: string];
 
 interface Ours {
-  /** In the order in which Ansible reads them. */
+  /** The files in the order in which Ansible reads them. */
   readonly files: readonly FormText[];
-  /** Undefined when we refuse it. */
+  /** Undefined if our parser refuses the inventory. */
   readonly resolved: ResolvedInventory | undefined;
   readonly why?: string;
 }
 
 function read(...files: readonly FormText[]): Ours {
   try {
-    // the only file is read as the planner reads it
+    // A single file is parsed in the same way as the planner parses it.
     const inventories = files.map(([form, text]) => readInventory(text, form));
     const [only] = inventories;
     return {
@@ -63,7 +62,7 @@ const caseOf = ({ files, resolved }: Ours): AnsibleCase => ({
   values: valuesIn(resolved),
 });
 
-/** Our reading in the form of an `AnsibleReading`. */
+/** Converts our result to the form of an `AnsibleReading`. */
 function spelt(resolved: ResolvedInventory, seen: Exclude<AnsibleReading, { error: string }>) {
   const values = new Map(valuesIn(resolved).map(([form, text], at) => [`${form} ${text}`, seen.values[at] ?? ""]));
   const hosts = [...resolved.hosts].map(([name, host]) => {
@@ -76,7 +75,7 @@ function spelt(resolved: ResolvedInventory, seen: Exclude<AnsibleReading, { erro
   };
 }
 
-/** Of groups three deep Ansible keeps no order (it walks a set). */
+/** For groups nested three levels deep, Ansible has no stable order, because it iterates over a set. */
 function isOrdered(resolved: ResolvedInventory, group: string): boolean {
   const children = resolved.groups.get(group)?.children ?? [];
   return children.every((child) => (resolved.groups.get(child)?.children ?? []).length === 0);
@@ -88,7 +87,7 @@ function agrees(ours: Ours, seen: AnsibleReading): void {
     assert.equal(ours.resolved, undefined, `Ansible refuses, we do not: ${seen.error}\n${shown}`);
     return;
   }
-  // Ansible makes the group a child of "ungrouped"
+  // In this case Ansible makes the group a child of "ungrouped", and we refuse on purpose.
   if (/is in no group and a group has its name/.test(ours.why ?? "")) return;
   assert.ok(ours.resolved, `we refuse, Ansible does not: ${ours.why ?? ""}\n${shown}`);
   const { resolved } = ours;
@@ -103,7 +102,7 @@ function agrees(ours: Ours, seen: AnsibleReading): void {
 
 const who = (name: string, ...addresses: string[]) => ({ name, addresses });
 
-/** Each inventory, what is left of it without each host, and with that host first: every one as Ansible reads it. */
+/** Compares each inventory with Ansible's result: unedited, with each host removed, and with each host moved first. */
 function askAll(texts: readonly string[], form: InventoryForm, hosts: readonly ReturnType<typeof who>[]): string {
   const before = texts.map((text) => read([form, text]));
   const readable = texts.filter((_, at) => before[at]?.resolved);
@@ -123,7 +122,7 @@ function askAll(texts: readonly string[], form: InventoryForm, hosts: readonly R
   return `${texts.length} inventories, ${readable.length} of them readable, ${edited.length} edits`;
 }
 
-/** The text that an edit makes, when it makes another one. */
+/** Returns the edited text, if the edit changes it. */
 function textAfterEdit(text: string, edit: () => { text: string }): string[] {
   try {
     const { text: now } = edit();
@@ -137,14 +136,14 @@ function textAfterEdit(text: string, edit: () => { text: string }): string[] {
 const leaving = [who("m1", "10.0.0.2"), who("m2"), who("mb.example.com", "10.0.0.3")];
 const runs = { numRuns: Number(process.env["RUNS"] ?? 100), seed: Number(process.env["SEED"] ?? 20261130) };
 
-test("generated INI inventories", { skip: withoutAnsible }, (t) =>
+test("agrees with Ansible on generated INI inventories", { skip: withoutAnsible }, (t) =>
   t.diagnostic(askAll(fc.sample(iniInventory, runs), "ini", leaving)),
 );
-test("generated YAML inventories", { skip: withoutAnsible }, (t) =>
+test("agrees with Ansible on generated YAML inventories", { skip: withoutAnsible }, (t) =>
   t.diagnostic(askAll(fc.sample(yamlInventory, runs), "yaml", leaving)),
 );
 
-test("several files together", { skip: withoutAnsible }, (t) => {
+test("agrees with Ansible on inventories with several files", { skip: withoutAnsible }, (t) => {
   const some = { numRuns: 40, seed: runs.seed + 1 };
   const [ini, more, yaml] = [
     fc.sample(iniInventory, some),
@@ -167,7 +166,7 @@ test("several files together", { skip: withoutAnsible }, (t) => {
   t.diagnostic(`${all.length} times several files`);
 });
 
-test("with hash_behaviour = merge too an edit changes nobody else", { skip: withoutAnsible }, (t) => {
+test("an edit changes no other host, even with hash_behaviour = merge", { skip: withoutAnsible }, (t) => {
   const dicts = `[all:vars]
 x={'a': 1, 'b': 1}
 [OSEv3:children]
@@ -210,12 +209,12 @@ m[1:4] x="{'d': {'e': 4}}"
     assert.ok(m1);
     assert.deepEqual(hostsOf(2 * at + 1), rest);
   }
-  // it is merged at all
+  // Check that the merge setting has an effect at all.
   for (const at of [0, 2]) assert.notDeepEqual(hostsOf(at), hostsOf(all.length + at));
   t.diagnostic(`${edits.length} edits`);
 });
 
-test("`ansible-inventory` says the same as its library", { skip: withoutAnsible }, () => {
+test("`ansible-inventory` gives the same result as Ansible's library", { skip: withoutAnsible }, () => {
   const path = fileURLToPath(new URL("native-ha.ini", fixtures));
   const { stdout } = spawnSync("ansible-inventory", ["-i", path, "--list", "--export"], { encoding: "utf8" });
   const { _meta, ...rest } = JSON.parse(stdout) as { _meta: { hostvars: Record<string, Record<string, unknown>> } };
@@ -231,7 +230,7 @@ test("`ansible-inventory` says the same as its library", { skip: withoutAnsible 
   assert.equal(Object.keys(groups).length, 7);
 });
 const fixtures = new URL("../../fixtures/inventory/", import.meta.url);
-test("the corpus", { skip: withoutAnsible }, (t) => {
+test("agrees with Ansible on the fixture inventories", { skip: withoutAnsible }, (t) => {
   for (const form of ["ini", "yaml"] as const) {
     const files = readdirSync(fixtures).filter(
       (name) => inventoryForm({ path: name, text: readFileSync(new URL(name, fixtures), "utf8") }) === form,

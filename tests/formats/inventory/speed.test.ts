@@ -21,13 +21,13 @@ describe("an inventory of 5,000 hosts", () => {
     );
   });
 
-  // several times what it takes, since machines differ; whatever grows faster than the file takes more by far
-  it("is edited at once", () => {
+  // The limit is several times the usual duration, since machines differ. Worse than linear time exceeds it by far.
+  it("is edited quickly", () => {
     const took = effort(400, () => dropFromInventory(text, leaving, "ini"));
     assert.ok(took < 400, `${took.toFixed(0)} ms`);
   });
 
-  it("and proved in as much again; asked once more, it is known", () => {
+  it("is edited and verified in less than 800 ms, and a repeated edit is cached", () => {
     let runs = 0;
     const took = effort(800, () => editInventory(`${text}# ${(runs += 1)}\n`, "ini", [leaving]));
     assert.ok(took < 800, `${took.toFixed(0)} ms`);

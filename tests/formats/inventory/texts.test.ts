@@ -1,7 +1,4 @@
-/**
- * An inventory is read once for all planners and checks; a copy of the facts with another text says what that text
- * says.
- */
+/** Tests that an inventory is parsed once for all planners and checks, and is parsed again when its text changes. */
 import assert from "node:assert/strict";
 import { Session } from "node:inspector";
 import { describe, it } from "node:test";
@@ -16,7 +13,7 @@ import { fileFactsOf, inventoryText, probed, removalPlanOf } from "../../support
 
 const parsers = ["readIni", "readYamlPairs"];
 
-/** How often a text is parsed while this is done, as Node's own profiler counts it. */
+/** Counts the calls of the parsers during `work`, using Node's profiler. */
 function parsedDuring(work: () => unknown): number {
   const profiler = new Session();
   profiler.connect();
@@ -46,7 +43,7 @@ describe("the texts of an inventory", () => {
     ],
   };
   for (const [what, files] of Object.entries(inventories))
-    it(`of ${what} are parsed once as they are and once as edited, by all checks together, and not again for the plan`, () => {
+    it(`of ${what} are parsed once before and once after the edit by all checks together, and not again for the plan`, () => {
       const inventory = { texts: new InventoryTexts(files.map(([path, text]) => fileFactsOf(path, text))) };
       const checked = parsedDuring(() => {
         assert.deepEqual(judge({ ...world, inventory }, change, stayingAs(change, "master")).refusals, []);
@@ -62,7 +59,7 @@ describe("the texts of an inventory", () => {
       assert.equal(planned, 0);
     });
 
-  it("are not parsed again when the next look finds the same", () => {
+  it("are not parsed again when newly collected facts have the same texts", () => {
     const look = (text: string, like?: InventoryTexts): InventoryTexts => {
       const stdout = probed({ "path:1": "/srv/hosts", "file:1": text, count: "1" });
       const facts = inventoryFacts(stdout, "/srv/hosts", like);
@@ -80,7 +77,7 @@ describe("the texts of an inventory", () => {
     );
   });
 
-  it("are read anew where one of them is another", () => {
+  it("are parsed again when one of them has changed", () => {
     const [a, b] = [fileFactsOf("a", "[masters]\nm1\n"), fileFactsOf("b", "[etcd]\nm1\n")];
     const texts = new InventoryTexts([a, b]);
     const host = { name: "m1", addresses: [] };
@@ -92,7 +89,7 @@ describe("the texts of an inventory", () => {
     assert.deepEqual(inventoryGroups(new InventoryTexts([b], texts).read()), { all: ["m1"], etcd: ["m1"] });
   });
 
-  it("are refused each time they are asked", () => {
+  it("are refused on every access if they are invalid", () => {
     const texts = new InventoryTexts([fileFactsOf("a", "[masters\n")]);
     assert.throws(() => texts.read(), /^Refusal: inventory line 1 /);
     assert.throws(() => texts.read(), /^Refusal: inventory line 1 /);

@@ -22,7 +22,7 @@ const m2 = host("m2", "10.0.0.2");
 const first = (text: string, form: InventoryForm, group = "masters", who = m2): string =>
   editInventory(text, form, [], [{ group, host: who }]).text;
 
-describe("a host comes to the front of its group", () => {
+describe("moving a host to the front of its group", () => {
   const ini: [string, string, string][] = [
     ["already there", "[masters]\nm2\nm1\n", "[masters]\nm2\nm1\n"],
     ["not in the group", "[masters]\nm1\n[etcd]\nm2\n", "[masters]\nm1\n[etcd]\nm2\n"],
@@ -101,13 +101,13 @@ describe("a host comes to the front of its group", () => {
       /m2 is to be the first of \[masters\].* from \[a\], and m2 is not in that/,
     ],
     ["x:\n  hosts: &h\n    m1:\nmasters:\n  hosts:\n    <<: *h\n    m2:\n", "yaml", /line 7 has m2 in another mapping/],
-    // the port is that of the host's first line
+    // The port is taken from the host's first line.
     ["[masters]\nm1\n[etcd]\nm2:22\n[masters]\nm2:23\n", "ini", /m2 would have another value of ansible_port/],
   ];
   for (const [text, form, message] of refused)
     it(`refuses ${JSON.stringify(text)}`, () => assert.throws(() => first(text, form), { name: "Refusal", message }));
 
-  it("groups that share their lines cannot have two first hosts", () =>
+  it("refuses different first hosts for groups that share their lines", () =>
     assert.throws(
       () =>
         editInventory(
@@ -122,7 +122,7 @@ describe("a host comes to the front of its group", () => {
       { name: "Refusal", message: /m3 is to be the first of \[masters\] .* and m2 would be/ },
     ));
 
-  it("whatever the lines, it is the first, and nothing else is different", () => {
+  it("makes the host first and changes nothing else, for any lines", () => {
     const line = fc.constantFrom("m1", "m2 a=b", "m[1:3]", "m3:22", "# m2", "", "  m4 x='# y'", "[masters]", "[etcd]");
     fc.assert(
       fc.property(
@@ -135,7 +135,7 @@ describe("a host comes to the front of its group", () => {
           try {
             now = first(text, "ini");
           } catch (error) {
-            // another value because its lines contradict each other
+            // A variable may change here, because the host's lines contradict each other.
             assert.match(String(error), /would have another value/);
             return;
           }
@@ -150,7 +150,7 @@ describe("a host comes to the front of its group", () => {
   });
 });
 
-describe("AnsibleInventory puts the holders first", () => {
+describe("AnsibleInventory puts the host that holds a CA first", () => {
   const text =
     "[masters]\nmaster-[0:3].example.com\n[etcd]\nmaster-0.example.com\nmaster-1.example.com\nmaster-2.example.com\nmaster-3.example.com\n";
   const held = (who: number, leaves: readonly number[]): { world: World; change: Change } => {
@@ -173,7 +173,7 @@ describe("AnsibleInventory puts the holders first", () => {
     return step?.do === "edit-inventory" ? { title: step.title, after: step.edit.after } : undefined;
   };
 
-  it("when the holder stays and is not first", () => {
+  it("when that host remains and is not first yet", () => {
     const step = planned(2, [3]);
     assert.equal(
       step?.after,
@@ -185,7 +185,7 @@ describe("AnsibleInventory puts the holders first", () => {
     );
   });
 
-  it("also when the leaving host is in no group any more, and says only that", () => {
+  it("even when the leaving host is already in no group, and then reports only the move", () => {
     const { world, change } = held(2, [3]);
     const step = planned(2, [3], {
       ...world,
@@ -195,14 +195,14 @@ describe("AnsibleInventory puts the holders first", () => {
     assert.deepEqual(planInventory({ ...world, inventory: inventoryOfFile("./hosts", step.after) }, change), []);
   });
 
-  it("and only then", () => {
+  it("and in no other case", () => {
     const without = (n: number) =>
       `[masters]\n${n === 3 ? "master-[0:2].example.com" : "master-[1:3].example.com"}\n[etcd]\n${swap(text.split("[etcd]\n")[1] ?? "", `${master(n)}\n`, "")}`;
     assert.equal(planned(0, [3])?.after, without(3));
-    // the holder leaves: what it has goes to the next of the group, before and after it got there
+    // If the CA's holder leaves, the CA goes to the next host of the group. Test before and after that handover.
     assert.equal(planned(0, [0])?.after, without(0));
     assert.equal(planned(1, [0])?.after, without(0));
-    // who holds it cannot be told
+    // Here the holder is unknown, because a master is unreachable.
     assert.equal(planned(2, [3], unreachable(held(2, [3]).world, master(1)))?.after, without(3));
   });
 });

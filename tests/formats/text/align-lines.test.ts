@@ -8,7 +8,7 @@ const align = (before: string, after: string, ...gaps: number[]): string =>
     .map((at) => at ?? "-")
     .join("");
 
-/** Every pair is of equal lines, and both rise. */
+/** Checks that every matched pair has equal lines, and that both indexes increase. */
 function isSound(
   before: readonly string[],
   after: readonly string[],
@@ -33,14 +33,14 @@ describe("alignLines", () => {
     ["x..y", "x....y", "0125"],
   ];
   for (const [before, after, expected] of cases)
-    it(`${before} in ${after}`, () => assert.equal(align(before, after), expected));
+    it(`finds ${before} in ${after}`, () => assert.equal(align(before, after), expected));
 
-  it("breaks neighbours where lines may be left out", () => {
+  it("does not prefer adjacent lines across a gap", () => {
     assert.equal(align("x....y", "x.......y", 1), "015678");
     assert.equal(align("x....y", "x.......y", 3), "012378");
   });
 
-  it("finds as many as there are", () => {
+  it("matches as many lines as possible", () => {
     const lines = fc.array(fc.constantFrom("a", "b", "c", ""), { maxLength: 12 });
     const common = (a: readonly string[], b: readonly string[]): number => {
       const [first, ...rest] = a;
@@ -59,7 +59,7 @@ describe("alignLines", () => {
 
   const many = Array.from({ length: 20_000 }, (_, at) => (at % 4 === 0 ? "" : `line ${at}`));
   const moved = ["new", ...many.slice(1, 9_000), "new", ...many.slice(9_007, -1), "newer"];
-  it("takes 20,000 lines against 20,000", () => {
+  it("handles two texts of 20,000 lines", () => {
     const aligned = alignLines(many, moved);
     assert.ok(isSound(many, moved, aligned));
     assert.equal(aligned.filter((at) => at === undefined).length, 9);

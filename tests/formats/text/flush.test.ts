@@ -1,4 +1,4 @@
-/** Only what was written is brought to disk: by the real dd, beside a `sync` that tells when it is called. */
+/** Tests that only the written files are flushed to disk. It uses the real dd, and a fake `sync` that logs its calls. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, it } from "node:test";
@@ -13,7 +13,7 @@ host.fake("dd", `path=$(readlink /proc/$$/fd/1); echo "$path" >>"$HERE/flushed";
 const hash = (text: string) => createHash("sha256").update(text).digest("hex");
 
 for (const shell of shells) {
-  it(`${shell}: an edit flushes the new file, the kept one and their folders, and no file system`, async () => {
+  it(`${shell}: an edit flushes the new file, the backup copy and their folders, but no whole file system`, async () => {
     host.file("flushed", "");
     const [path, temporary, keepAs] = [host.file("a b/conf", "old"), host.at("a b/new"), host.at("kept/conf")];
     const contents = { expected: hash("old"), arrives: hash("new") };
@@ -22,7 +22,7 @@ for (const shell of shells) {
     assert.deepEqual(host.read("flushed").split("\n"), [temporary, keepAs, host.at("kept"), host.at("a b"), ""]);
     assert.deepEqual([host.read("a b/conf"), host.read("kept/conf")], ["new", "old"]);
   });
-  it(`${shell}: where a path cannot be flushed, everything is, once`, async () => {
+  it(`${shell}: if a path cannot be flushed, all file systems are flushed once`, async () => {
     const answer = await host.run(`${flushShell}\nflush "$HERE/missing" "$HERE/too"`, shell);
     assert.deepEqual(answer, { code: 0, stdout: "everything\n", stderr: "" });
   });

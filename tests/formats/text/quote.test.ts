@@ -4,7 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { escapeControls, lastLines, quote, sh } from "../../../providers/formats/text/quote.ts";
 
-test("plain words stay readable, others are quoted", () => {
+test("plain words are left unquoted, and other words are quoted", () => {
   const table: [string, string][] = [
     ["/etc/haproxy/haproxy.cfg", "/etc/haproxy/haproxy.cfg"],
     ["https://192.168.55.8:2379", "https://192.168.55.8:2379"],
@@ -19,12 +19,12 @@ test("plain words stay readable, others are quoted", () => {
   for (const [word, quoted] of table) assert.equal(quote(word), quoted);
 });
 
-test("what no shell word can hold is refused", () => {
+test("refuses characters that no shell word can contain", () => {
   assert.throws(() => quote("a\0b"), { name: "Refusal", message: /NUL/ });
   assert.throws(() => quote("\ud800"), { name: "Refusal", message: /Unicode/ });
 });
 
-test("sh quotes every value, arrays as several words", () => {
+test("sh quotes every value, and turns an array into several words", () => {
   assert.equal(sh`mv -- ${"/a b"} ${"/c"}`, "mv -- '/a b' /c");
   assert.equal(sh`rm ${["x", "y z", ""]} # ${3}`, "rm x 'y z' '' # 3");
   assert.equal(sh`true`, "true");
@@ -32,7 +32,7 @@ test("sh quotes every value, arrays as several words", () => {
   assert.throws(() => sh`echo ${"\0"}`, { name: "Refusal" });
 });
 
-test("a real sh gives every argument back unchanged", () => {
+test("a real sh receives every argument unchanged", () => {
   const word = fc
     .oneof(fc.string({ unit: "binary" }), fc.string({ unit: "grapheme" }))
     .filter((w) => !/\0|\p{Surrogate}/u.test(w));
@@ -42,7 +42,7 @@ test("a real sh gives every argument back unchanged", () => {
   assert.deepEqual(out.split("\0").slice(0, -1), lists.flat());
 });
 
-test("control characters are shown, not obeyed", () => {
+test("escapes control characters, so that a terminal does not interpret them", () => {
   assert.equal(escapeControls("\x1b[2Jx\x07\x9b1m\x7f"), "\\x1b[2Jx\\x07\\x9b1m\\x7f");
   assert.equal(escapeControls("a\u202eb\u2066"), "a\\u202eb\\u2066");
   assert.equal(escapeControls("a\tb\nc\rd"), "a\\x09b\\x0ac\\x0dd");
@@ -55,7 +55,7 @@ test("control characters are shown, not obeyed", () => {
   );
 });
 
-test("the last lines", () => {
+test("lastLines returns the last lines of a text", () => {
   assert.deepEqual(lastLines("a\nb\r\nc\n\n", 2), ["b", "c"]);
   assert.deepEqual(lastLines("a", 5), ["a"]);
   assert.deepEqual(lastLines(" \n", 5), []);

@@ -1,4 +1,4 @@
-/** What a refusal knows besides its text, and when two are the same. */
+/** Tests the fields of a refusal, and when two refusals count as duplicates. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
@@ -13,14 +13,14 @@ const risk = "local-data:m-1";
 const line = new Refusal("key-twice", "etcd stands there twice", { about: "line 3" });
 
 describe("a refusal", () => {
-  it("has its code, and what it is about and asks for", () => {
+  it("has a code, a subject and risks", () => {
     const { name, message, code, about, risks } = new Refusal("local-data", "m-1 has data", {
       about: "m-1",
       risks: [risk],
     });
     assert.deepEqual([name, message, code, about, risks], ["Refusal", "m-1 has data", "local-data", "m-1", [risk]]);
   });
-  it("may be the only one of its code, and ask for nothing", () => {
+  it("may have no subject and no risks", () => {
     const { about, risks } = new Refusal("etcd-down", "no member answers");
     assert.deepEqual([about, risks], ["", []]);
     assert.equal("cause" in new Refusal("etcd-down", "no member answers"), false);
@@ -29,42 +29,42 @@ describe("a refusal", () => {
     const cause = new Error("EACCES");
     assert.equal(new Refusal("private-key", "the key cannot be read", { cause }).cause, cause);
   });
-  it("of facts that are missing is one", () => {
+  it("is the base class of FactsUnavailable", () => {
     const refusal = new FactsUnavailable("m-1 could not be asked", { about: "m-1" });
     assert.ok(refusal instanceof Refusal);
     assert.deepEqual([refusal.name, refusal.code, refusal.about], ["Refusal", "unanswered", "m-1"]);
   });
 });
 
-describe("with its place in front", () => {
+describe("with a location prefix", () => {
   it("a refusal keeps its code and risks", () => {
     const { message, code, about, risks } = new Refusal("pool-emptied", "line 3 is the last", { risks: [risk] }).at(
       "lb-0",
     );
     assert.deepEqual([message, code, about, risks], ["lb-0: line 3 is the last", "pool-emptied", "lb-0", [risk]]);
   });
-  it("the same line of two hosts is two refusals", () => {
+  it("the same line on two hosts gives two different refusals", () => {
     const [refusal, other] = [line.at("/etc/a").at("m-0"), line.at("/etc/a").at("m-1")];
     assert.deepEqual([refusal.message, refusal.about], ["m-0: /etc/a: etcd stands there twice", "m-0: /etc/a: line 3"]);
     assert.equal(refusal.isSameAs(other), false);
   });
 });
 
-describe("several reasons as one", () => {
+describe("several refusals combined into one", () => {
   const both = [
     new Refusal("even-members", "four", { risks: ["even-members"] }),
     new Refusal("bare-pods", "a pod", { risks: [risk] }),
   ];
-  it("have the texts and the risks of all", () => {
+  it("keep all their messages and risks", () => {
     const { message, code, risks } = Refusal.ofAll("removal-unsafe", both);
     assert.deepEqual([message, code, risks], ["four; a pod", "removal-unsafe", ["even-members", risk]]);
   });
-  it("may be told with what they stand against", () =>
+  it("can have a prefix that says what was refused", () =>
     assert.equal(Refusal.ofAll("member-kept", both, "not removed: ").message, "not removed: four; a pod"));
-  it("ask for each risk once", () => assert.deepEqual(missingRisks([...both, ...both]), ["even-members", risk]));
+  it("report each missing risk once", () => assert.deepEqual(missingRisks([...both, ...both]), ["even-members", risk]));
 });
 
-describe("doubles", () => {
+describe("duplicate refusals", () => {
   const found = [
     line,
     new Refusal("key-twice", "the same in other words", { about: "line 3" }),
@@ -72,8 +72,8 @@ describe("doubles", () => {
     new Refusal("key-merged", "etcd stands there twice", { about: "line 3" }),
     line,
   ];
-  it("are those of one code about one thing, whatever their texts; the first stays", () =>
+  it("have the same code and subject, whatever their messages, and the first is kept", () =>
     assert.deepEqual(dedupeRefusals(found), [found[0], found[2], found[3]]));
-  it("are none among different ones", () =>
+  it("are not found among different refusals", () =>
     assert.deepEqual(refusalTexts(dedupeRefusals(found.slice(1, 3))), refusalTexts(found.slice(1, 3))));
 });

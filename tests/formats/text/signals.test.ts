@@ -10,22 +10,22 @@ import { waitForFile } from "../../remote/until.ts";
 const signalsFolder = mkdtempSync(join(tmpdir(), "signals-"));
 after(() => rmSync(signalsFolder, { recursive: true }));
 
-/** Tells that it has come here, and waits until it may go on. */
+/** Returns shell code that reports reaching this point, and waits until the test lets it continue. */
 const stopUntil = (name: string): string => `: >${name}; until [ -e ${name}-on ]; do sleep 0.05; done`;
 
 interface ScriptEnd {
   readonly code: number | null;
-  /** What it should have removed. */
+  /** Whether the file that the cleanup should have removed still exists. */
   readonly left: boolean;
 }
 
-/** How a script ends that gets a signal at its work, or ends by itself, and another signal while it clears up. */
+/** Runs a script that gets the signal `first` during its work, or exits normally, and gets a signal during cleanup. */
 async function ended(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> {
   const cwd = mkdtempSync(join(signalsFolder, "run-"));
   const at = (name: string): string => join(cwd, name);
   writeFileSync(at("mark"), "");
   const script = `${cleanupOnExit(`${stopUntil("clearing")}; rm mark`)}; ${stopUntil("working")}; exit 3`;
-  // a group of its own, as `timeout` makes one
+  // The script gets its own process group, as it does under `timeout`.
   const child = spawn(shell, ["-c", script], { cwd, detached: true, stdio: "ignore" });
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
   const group = -(child.pid ?? assert.fail("it did not start"));
@@ -38,12 +38,12 @@ async function ended(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> 
   return { code: await closed, left: existsSync(at("mark")) };
 }
 
-describe("what clears up is not ended by a second signal", () => {
+describe("the cleanup is not interrupted by a second signal", () => {
   for (const shell of ["dash", "bash"]) {
-    it(`${shell}, ended by TERM`, async () =>
+    it(`${shell}, stopped by TERM`, async () =>
       assert.deepEqual(await ended(shell, "SIGTERM"), { code: 143, left: false }));
-    it(`${shell}, ended by HUP`, async () =>
+    it(`${shell}, stopped by HUP`, async () =>
       assert.deepEqual(await ended(shell, "SIGHUP"), { code: 129, left: false }));
-    it(`${shell}, at its own end`, async () => assert.deepEqual(await ended(shell), { code: 3, left: false }));
+    it(`${shell}, exiting normally`, async () => assert.deepEqual(await ended(shell), { code: 3, left: false }));
   }
 });

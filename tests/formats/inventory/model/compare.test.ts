@@ -22,13 +22,13 @@ secret=CANARY
 const good = before.replace("m1 x=1\n", "").replace("m1\n", "");
 const leaving = new Set(["m1"]);
 
-describe("an edit is proved", () => {
-  it("when only the leaving host is gone", () => {
+describe("the verification of an edit", () => {
+  it("passes when only the leaving host is gone", () => {
     assert.equal(inventoryDifference(resolveIni(before), resolveIni(good), { leaving }), undefined);
     assert.doesNotThrow(() => proveEdit(resolveIni(before), resolveIni(good), { leaving }));
   });
 
-  it("unless a mapping is lost that hash_behaviour = merge would merge: the last one alone is the same", () => {
+  it("fails if an overridden mapping is lost, because hash_behaviour = merge would have merged it", () => {
     const both = resolveIni(`[a]\nm0 x="{'a': 1}"\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`);
     for (const [entry, what] of [
       [`[a]\nm0\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`, "m0 would have another value of x"],
@@ -66,7 +66,7 @@ describe("an edit is proved", () => {
     ],
   ];
   for (const [what, after, sentence] of cases)
-    it(`not when ${what}`, () => {
+    it(`fails when ${what}`, () => {
       assert.notEqual(after, good);
       assert.equal(inventoryDifference(resolveIni(before), resolveIni(after), { leaving }), sentence);
       assert.throws(
@@ -81,7 +81,7 @@ describe("an edit is proved", () => {
       );
     });
 
-  it("the order of one that is moved is not compared, that of the others is", () => {
+  it("ignores the position of a moved host, but compares the order of the others", () => {
     const after = good.replace(`m0 label="{'a': 'b'}"\nn1`, `n1\nm0 label="{'a': 'b'}"`);
     assert.equal(
       inventoryDifference(resolveIni(before), resolveIni(after), { leaving, moved: new Set(["n1"]) }),
@@ -91,7 +91,7 @@ describe("an edit is proved", () => {
   });
 });
 
-describe("variables are merged", () => {
+describe("merging variables", () => {
   const of = (text: string, host = "m"): Record<string, string> =>
     Object.fromEntries(
       [...mergedVariables(resolveIni(text).hosts.get(host) ?? assert.fail())].map(([key, { text: value }]) => [
@@ -111,12 +111,12 @@ describe("variables are merged", () => {
   ];
   for (const [what, text, value] of cases) it(what, () => assert.equal(of(text)["x"], value));
 
-  it("the port of the line that names the host first", () => {
+  it("takes the port from the first line that lists the host", () => {
     assert.deepEqual(of("[a]\nm:22\n[b]\nm:23\n"), { ansible_port: "22" });
     assert.deepEqual(of("[a]\nm\n[b]\nm:23\n"), {});
   });
 
-  it("of several files, the last one wins and groups of earlier ones are known", () => {
+  it("lets the last of several files win, and knows the groups of earlier files", () => {
     const files = ["[a]\nm x=1\n[a:vars]\ny=1\n", "[b:children]\na\n[a:vars]\ny=2\n[all]\nm x=2\n"];
     const { hosts, groups: all } = resolveInventory(files.map((text) => readInventory(text, "ini").inventory));
     const m = hosts.get("m") ?? assert.fail();
@@ -128,7 +128,7 @@ describe("variables are merged", () => {
     assert.deepEqual(all.get("b")?.hosts, ["m"]);
   });
 
-  it("a priority that is no number, and a host in no group with a group's name, are refused", () => {
+  it("refuses a priority that is not a number, and an ungrouped host that has a group's name", () => {
     assert.throws(
       () => resolveIni("[a]\n[a:vars]\nansible_group_priority=high\n"),
       /^Refusal: ansible_group_priority of .* group a is no number/,

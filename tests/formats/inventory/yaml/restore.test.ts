@@ -1,6 +1,6 @@
 /**
- * A host comes back into a YAML inventory: to the byte where nothing else happened, in its place where something did,
- * else not at all.
+ * Tests restoring a host to a YAML inventory. An otherwise unchanged file is restored byte for byte. In a changed file,
+ * the host goes back to its former position, or the restore is refused.
  */
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
@@ -18,12 +18,12 @@ const host = (name: string, ...addresses: string[]) => ({ name, addresses });
 const m1 = host("m1");
 const restored = (now: string, former: string, who = m1): string => restoreToInventory(now, former, who, "yaml").text;
 
-describe("a host of a YAML inventory comes back", () => {
+describe("a host is restored to a YAML inventory", () => {
   const folder = new URL("../../../fixtures/inventory/", import.meta.url);
   const fixtures = readdirSync(folder).filter((name) => /\.(?:ya?ml|json)$/.test(name));
   const hosts = [host("master-1.example.com", "192.168.55.12"), host("node-2.example.com")];
   for (const name of fixtures)
-    it(`into ${name}, every byte of it`, () => {
+    it(`byte for byte in ${name}`, () => {
       const text = readFileSync(new URL(name, folder), "utf8");
       for (const who of hosts) {
         const { text: without, dropped } = dropFromInventory(text, who, "yaml");
@@ -46,7 +46,7 @@ describe("a host of a YAML inventory comes back", () => {
     ["below itself", "all:\n  hosts:\n    m1: {k: v}\n  children:\n    a:\n      hosts:\n        m1:\n    b:\n      children:\n        c:\n          hosts:\n            m1:\n"],
   ]; // prettier-ignore
   for (const [what, text] of whole)
-    it(`to the byte: ${what}`, () => {
+    it(`byte for byte: ${what}`, () => {
       const who = host("m1", "10.0.0.1");
       const { text: without, dropped } = dropFromInventory(text, who, "yaml");
       assert.notEqual(without, text);
@@ -75,9 +75,9 @@ describe("a host of a YAML inventory comes back", () => {
     ],
   ]; // prettier-ignore
   for (const [what, now, after] of changed)
-    it(`where it was: ${what}`, () => assert.equal(restored(now, former), after));
+    it(`at its former position: ${what}`, () => assert.equal(restored(now, former), after));
 
-  it("as a line of its own where its range has become something else", () => {
+  it("as a separate line if its range has changed", () => {
     const range = "a:\n  hosts:\n    m[0:4]: {k: v}\nb:\n  hosts:\n    m[1:2]:\n";
     assert.equal(
       restored("a:\n  hosts:\n    m0: {k: w}\n    m[2:4]: {k: v}\nb:\n  hosts:\n    m2:\n", range),
@@ -85,7 +85,7 @@ describe("a host of a YAML inventory comes back", () => {
     );
   });
 
-  it("only into the groups that have it no more", () => {
+  it("only in the groups from which it is missing", () => {
     const two = "a:\n  hosts:\n    m0:\n    m1: {k: v}\nb:\n  hosts:\n    m1: {l: w}\n";
     const now = "a:\n  hosts:\n    m0:\nb:\n  hosts:\n    m1: {l: other}\n";
     assert.deepEqual(restoreToInventory(now, two, m1, "yaml"), {
@@ -105,7 +105,7 @@ describe("a host of a YAML inventory comes back", () => {
     ["the anchor it gave is elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /by hand|no YAML|cannot be understood/],
   ]; // prettier-ignore
   for (const [what, now, then, why] of refused)
-    it(`not where ${what}`, () =>
+    it(`but not if ${what}`, () =>
       assert.throws(
         () => restored(now, then),
         (error: unknown) =>
@@ -115,9 +115,9 @@ describe("a host of a YAML inventory comes back", () => {
       ));
 });
 
-describe("properties of coming back into YAML", () => {
+describe("property tests for restoring to YAML", () => {
   const who = fc.constantFrom(m1, host("m2"), host("mb.example.com"), host("m5"));
-  /** Undefined where it cannot be read or taken out. */
+  /** Returns undefined if the inventory cannot be parsed or the host cannot be removed. */
   function orRefused<T>(work: () => T): T | undefined {
     try {
       return work();
@@ -128,7 +128,7 @@ describe("properties of coming back into YAML", () => {
   }
   const resolved = (text: string) => readInventory(text, "yaml").resolved;
 
-  it("what was taken out comes back byte for byte", () => {
+  it("a removed host is restored byte for byte", () => {
     let came = 0;
     fc.assert(
       fc.property(yamlInventory, who, (text, leaving) => {
@@ -142,7 +142,7 @@ describe("properties of coming back into YAML", () => {
     assert.ok(came > samples(100), String(came));
   });
 
-  it("and when others changed the file in between: in its groups with its variables, and nobody else is changed, or not at all", () => {
+  it("after other edits, the host gets its groups and variables back without affecting other hosts, or the restore is refused", () => {
     let [came, refused] = [0, 0];
     fc.assert(
       fc.property(

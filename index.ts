@@ -1,4 +1,4 @@
-/** The stack's configuration → one ControlPlane. */
+/** The Pulumi program: creates one ControlPlane from the stack's configuration. */
 import type * as component from "./components/control-plane.ts";
 import { loadBundled } from "./providers/remote/machine/bundled.ts";
 

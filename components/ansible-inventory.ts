@@ -3,9 +3,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { ansibleInventory } from "../providers/resources/ansible-inventory/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Takes who leaves out of Ansible's inventory. */
+/** Removes the leaving hosts from the Ansible inventory. */
 export class AnsibleInventory extends ChainResource {
-  /** Groups, with their hosts. */
+  /** The hosts in each inventory group. */
   declare readonly inventory: pulumi.Output<{ masters: string[]; nodes: string[]; etcd: string[] }>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

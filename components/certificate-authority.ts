@@ -4,9 +4,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { certificateAuthority } from "../providers/resources/certificate-authority/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Hands over what a leaving host holds of the certificate authorities. */
+/** Moves the CA files of a leaving host to a remaining host. */
 export class CertificateAuthority extends ChainResource {
-  /** Who holds OpenShift's, and who etcd's. */
+  /** The host that holds the OpenShift CA, and the host that holds the etcd CA. */
   declare readonly certificateAuthorities: pulumi.Output<OutputsAfterReturn["certificateAuthorities"]>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

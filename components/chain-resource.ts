@@ -1,4 +1,4 @@
-/** What all resources of the chain have in common, as a program and the engine see them. */
+/** The Pulumi base class of all resources in the chain. */
 import * as pulumi from "@pulumi/pulumi";
 import { shim } from "../providers/dynamic.ts";
 import { declaredInputs } from "../providers/engine/lifecycle/declared-resources.ts";
@@ -6,10 +6,10 @@ import type { ResourceKind } from "../providers/engine/lifecycle/resource-defini
 import type { Settings } from "../providers/formats/settings.ts";
 
 export abstract class ChainResource extends pulumi.CustomResource {
-  /** What was done for each host that left. */
+  /** The steps that this resource has run for each retired host. */
   declare readonly record: pulumi.Output<Record<string, { at: string; steps: object[] }> | undefined>;
 
-  /** @param name for kinds that have several resources */
+  /** @param name only needed for types that have several resources */
   constructor(
     kind: ResourceKind,
     settings: Settings,
@@ -17,8 +17,8 @@ export abstract class ChainResource extends pulumi.CustomResource {
     name = kind.name ?? kind.type,
   ) {
     const type = `pulumi-nodejs:dynamic/openshift:${kind.type}`;
-    // the provider needs the URN to show progress in this row; an output of the parent would make the resource wait for
-    // itself
+    // The provider needs the URN to show progress in this resource's row. It is passed as a promise, because an output
+    // of the parent would make the resource wait for itself.
     const urn = new Promise<string>((known) => {
       pulumi.createUrn(name, type, options.parent).apply(known);
     });

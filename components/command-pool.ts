@@ -1,6 +1,6 @@
 /**
- * The masters in the pool of a load balancer that the administrator's own commands set (`kind: command`). create and
- * update run `set`, then `verify`; there is no delete, and no `triggers`: they would replace it, which deletes.
+ * Sets the pool of a load balancer of `kind: command` with the administrator's own commands. Create and update run
+ * `set`, then `verify`. There is no delete command. `triggers` is not used, because it would replace the resource.
  */
 import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
@@ -8,12 +8,12 @@ import type { CommandSettings } from "../providers/formats/settings.ts";
 import { poolCommand, poolEnvironment } from "./pool-command.ts";
 
 export interface CommandPoolArgs extends CommandSettings {
-  /** Host name → `address:port` of its API. */
+  /** Maps each host name to the `address:port` of its API. */
   readonly servers: Readonly<Record<string, string>>;
 }
 
 export class CommandPool extends local.Command {
-  /** What was set and verified: `{ pool: { name: "address:port" } }`. */
+  /** The pool that was set and verified: `{ pool: { name: "address:port" } }`. */
   readonly pools: pulumi.Output<Record<string, Record<string, string>>>;
 
   constructor(name: string, args: CommandPoolArgs, options: pulumi.CustomResourceOptions) {
@@ -26,16 +26,16 @@ export class CommandPool extends local.Command {
       {
         create: command,
         update: command,
-        // the pool stays readable in a preview: only the administrator's values are secret
+        // Only the administrator's values are secret, so the pool stays readable in a preview.
         environment: { ...Object.fromEntries(secrets), ...poolEnvironment(name, args.servers) },
-        // the commands' output may hold secrets, so it is shown only when they fail
+        // The commands' output may contain secrets, so it is shown only if they fail.
         logging: local.Logging.None,
         addPreviousOutputInEnv: false,
       },
       {
         ...options,
         additionalSecretOutputs: ["stdout", "stderr"],
-        // the engine's to keep: a command of one's own should bound its waits itself
+        // Pulumi enforces these limits. The commands should have their own, shorter timeouts.
         customTimeouts: { create: "30m", update: "30m" },
       },
     );

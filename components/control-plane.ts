@@ -1,4 +1,4 @@
-/** The resources of a stack: those of the chain, each waiting for those that its order names. */
+/** Declares the resources of a stack, with the dependencies that the chain defines. */
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { waitingOrder } from "../providers/engine/lifecycle/declared-resources.ts";
@@ -36,9 +36,9 @@ type ChainType = (typeof resourceChain)[number]["type"];
 type ChainClass<R> = new (settings: Settings, options: pulumi.CustomResourceOptions) => R;
 type Retired = Record<string, { at: string; steps: object[] }>;
 
-/** The masters of an OpenShift 3.11 cluster: one line of configuration fewer retires one. */
+/** The masters of an OpenShift 3.11 cluster. Deleting a master's line from the configuration retires it. */
 export class ControlPlane extends pulumi.ComponentResource {
-  /** Names of those that the last change left. */
+  /** The names of the masters after the last change. */
   readonly masters: pulumi.Output<string[]>;
   readonly backups: MasterBackup["backups"];
   readonly snapshot: EtcdSnapshot["snapshot"];
@@ -49,10 +49,10 @@ export class ControlPlane extends pulumi.ComponentResource {
   readonly endpoints: ServiceEndpoints["endpoints"];
   readonly inventory: AnsibleInventory["inventory"];
   readonly report: RetirementReport["report"];
-  /** For each host that left: every step that was done. */
+  /** All steps that were run for each retired host. */
   readonly retired: pulumi.Output<Retired>;
 
-  /** @param given instead of what stands below `openshift-masters:` in the stack's configuration, key by key */
+  /** @param given settings that override the `openshift-masters:` keys of the same name in the stack's configuration */
   constructor(name: string, given: ControlPlaneSettings = {}, options: pulumi.ComponentResourceOptions = {}) {
     const { settings, read } = stackSettings(given);
     super("openshift:cluster:ControlPlane", name, {}, options);
@@ -64,7 +64,7 @@ export class ControlPlane extends pulumi.ComponentResource {
       providers.push(created);
       return created;
     };
-    // declared first, and only if needed: the engine looks for the plugin when it meets this provider
+    // Pulumi looks for the plugin when this provider is registered, so it is declared first, and only if needed.
     const isCommand = Object.values(settings.loadBalancers).some(({ kind }) => kind === "command");
     const commands = isCommand ? { provider: next((options) => new Provider("command", {}, options)) } : {};
     const provider =
@@ -131,13 +131,13 @@ export class ControlPlane extends pulumi.ComponentResource {
     this.endpoints = afterwards.apply((now) => (now?.endpoints ? pulumi.output(now.endpoints) : service.endpoints));
     this.inventory = inventory.inventory;
     this.report = report.report;
-    // the effect of a load balancer's own command cannot be read back
+    // Load balancers of the kind `command` are not included, because their effect cannot be read back.
     this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);
     this.registerOutputs();
   }
 }
 
-/** The steps of all resources for each retired host, in the chain's order. */
+/** Merges the steps of all resources for each retired host, in the chain's order. */
 function mergeRetired(records: readonly (Retired | undefined)[]): Retired {
   const retired: Retired = {};
   for (const record of records)

@@ -5,10 +5,10 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Takes a snapshot of etcd, verifies it off the host, and backs up /etc/etcd of each member. */
+/** Takes a snapshot of etcd, verifies the local copy, and backs up /etc/etcd of each member. */
 export class EtcdSnapshot extends ChainResource {
   declare readonly snapshot: pulumi.Output<SnapshotRecord>;
-  /** Host → the last backup of its /etc/etcd. */
+  /** The last backup of each host's /etc/etcd. */
   declare readonly configs: pulumi.Output<Record<string, BackupRecord>>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

@@ -1,29 +1,28 @@
-/** What a program may set itself, instead of the stack's configuration. */
+/** The settings that a Pulumi program may pass in code, instead of using the stack's configuration. */
 import * as pulumi from "@pulumi/pulumi";
 import { type GivenSettings, settingKeys } from "../providers/formats/settings.ts";
 
 /**
- * The keys of docs/configure.md, with the same names and defaults. A key that is given takes the place of the stack's
- * `openshift-masters:<key>`; for one that is not, the stack's counts. Secrets belong into the stack's configuration: a
- * program lies in a repository.
+ * The keys of docs/configure.md, with the same names and defaults. A key that is set here overrides the stack's
+ * `openshift-masters:<key>`. Keep secrets in the stack's configuration, because a program is stored in a repository.
  */
 export type ControlPlaneSettings = { readonly [Key in keyof GivenSettings]?: GivenSettings[Key] };
 
-/** Hands the settings to the providers, which otherwise know the stack's configuration alone. */
+/** Passes the settings to the providers, which otherwise see only the stack's configuration. */
 export class SettingsProvider extends pulumi.ProviderResource {
-  /** @param read text of a key below `openshift-masters:`, as JSON */
+  /** @param read returns the value of an `openshift-masters:` key as JSON text */
   constructor(name: string, read: (key: string) => string | undefined, options: pulumi.ResourceOptions) {
     const texts: Record<string, pulumi.Output<string>> = {};
     for (const key of settingKeys) {
       const text = read(key);
-      // all of them hidden: the list of masters is shown once, with Preflight
+      // All values are secret to hide them from the diff, where only Preflight shows the list of masters.
       if (text !== undefined) texts[`openshift-masters:${key}`] = pulumi.secret(text);
     }
     super("pulumi-nodejs", name, texts, options);
   }
 }
 
-/** Text of each key: the program's, else the stack's. */
+/** Returns a function that reads a key from the program's settings, or else from the stack's configuration. */
 export function readerOf(
   given: ControlPlaneSettings,
   stack: (key: string) => string | undefined,

@@ -4,7 +4,7 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Takes leaving masters out of the pools of one haproxy, and puts lost server lines of the others back. */
+/** Removes leaving masters from the pools of one haproxy, and restores missing server lines of other masters. */
 export class LoadBalancerPool extends ChainResource {
   /** Backend → server → `address:port`. */
   declare readonly pools: pulumi.Output<PoolsOutput>;

@@ -4,9 +4,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Backs up the files of every master, on its host and off it. */
+/** Backs up the files of every master, both on that master and on this machine. */
 export class MasterBackup extends ChainResource {
-  /** Host → its last backup. */
+  /** The last backup of each host. */
   declare readonly backups: pulumi.Output<Record<string, BackupRecord>>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

@@ -3,7 +3,7 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { nodeDrain } from "../providers/resources/node-drain/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Makes a leaving host unschedulable and drains it; disruption budgets are honoured. */
+/** Cordons and drains a leaving host, respecting PodDisruptionBudgets. */
 export class NodeDrain extends ChainResource {
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {
     super(nodeDrain, settings, options);

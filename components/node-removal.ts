@@ -3,7 +3,7 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { nodeRemoval } from "../providers/resources/node-removal/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Switches a leaving host's node service off and deletes its Node. */
+/** Stops and disables a leaving host's node service, and deletes its Node. */
 export class NodeRemoval extends ChainResource {
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {
     super(nodeRemoval, settings, options);

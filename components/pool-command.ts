@@ -1,10 +1,10 @@
-/** Any load balancer but haproxy: what of the administrator's own commands is run, and what they are told. */
+/** Builds the shell command and the environment for a load balancer of `kind: command`. */
 import type { CommandSettings } from "../providers/formats/settings.ts";
 import { sh } from "../providers/formats/text/quote.ts";
 
 /**
- * `set`, then `verify` if that succeeded, each in a shell of its own; ends with the status of the one that failed.
- * One command on purpose: a pool that was set and not verified is not done, and the next `up` runs both again.
+ * Runs `set` and then, if it succeeded, `verify`, each in its own shell. Exits with the status of the one that failed.
+ * They form one command on purpose: if the pool was set but not verified, the next `up` runs both again.
  */
 export const poolCommand = (name: string, { set, verify }: Pick<CommandSettings, "set" | "verify">): string =>
   [
@@ -14,10 +14,10 @@ export const poolCommand = (name: string, { set, verify }: Pick<CommandSettings,
   ].join("\n");
 
 /**
- * After Ctrl-C, or at the deadline, the plugin kills this shell and nothing that it has started, and waits for that all
- * the same. So what `run` starts is watched, and ended when this shell is gone. The subshell outlives it: there is no
- * moment at which a command runs unwatched. A process is stopped before its children are listed: it could start another
- * one meanwhile. (`D`: it waits for a child that it has started.)
+ * After Ctrl-C or a timeout, the plugin kills only this shell, but still waits for the processes that the shell
+ * started. So `run` starts a watchdog that kills them once this shell has exited. `run` is a subshell that outlives
+ * this shell, so a command is never unwatched. A process is stopped before its children are listed, because it could
+ * start another child meanwhile. (In state `D`, it is waiting for a child that it has started.)
  */
 const endedWithUs = `
 end() {
@@ -40,9 +40,9 @@ run() (
 )`.trimStart();
 
 /**
- * What both commands find in their environment besides the administrator's own variables: the whole pool that is
- * wanted, never a difference.
- * @param servers host name → `address:port` of its API
+ * The variables that both commands get in addition to the administrator's own. They always describe the whole desired
+ * pool, never a difference.
+ * @param servers maps each host name to the `address:port` of its API
  */
 export const poolEnvironment = (
   loadBalancer: string,

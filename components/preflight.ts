@@ -3,9 +3,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Asks all hosts before anything changes, and refuses with every reason at once. It changes nothing. */
+/** Checks all hosts before any change, and reports all reasons for a refusal together. It changes nothing. */
 export class Preflight extends ChainResource {
-  /** The masters that are declared: name → address. */
+  /** The addresses of the declared masters, by name. */
   declare readonly masters: pulumi.Output<Record<string, string> | undefined>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

@@ -4,12 +4,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/**
- * Proves that the cluster goes on as before, and tells who still names a host that left and which credentials are on
- * it.
- */
+/** Verifies that the cluster works as before, and reports each retired host's credentials and leftover references. */
 export class RetirementReport extends ChainResource {
-  /** For each host that left. */
+  /** The report for each retired host. */
   declare readonly report: pulumi.Output<Record<string, RetirementRecord>>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

@@ -4,9 +4,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { serviceEndpoints } from "../providers/resources/service-endpoints/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Waits until the `kubernetes` service names the masters that stay. */
+/** Waits until the endpoints of the `kubernetes` Service are the remaining masters. */
 export class ServiceEndpoints extends ChainResource {
-  /** `address:port` each. */
+  /** Each endpoint is an `address:port`. */
   declare readonly endpoints: pulumi.Output<OutputsAfterReturn["endpoints"]>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

@@ -1,4 +1,4 @@
-/** The stack's configuration, checked before any resource is made. */
+/** Reads and validates the stack's configuration before any resource is created. */
 import * as pulumi from "@pulumi/pulumi";
 import {
   type Settings,
@@ -12,13 +12,13 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
 import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";
 
-/** Ends the program with a sentence and no stack trace: Pulumi would spend seconds and gigabytes inspecting one. */
+/** Creates an error without a stack trace, because Pulumi would spend seconds and gigabytes inspecting one. */
 const refusal = (message: string, place: ManualPlace = { page: "docs/configure.md" }): Error =>
   Object.assign(new pulumi.RunError(`${message}\n\n${manualLine(place)}`), { stack: "" });
 
 /**
- * What stands below `openshift-masters:`, whatever the project is called, and what the program sets itself.
- * @throws RunError that tells what is wrong, and what to do
+ * Reads the `openshift-masters:` keys, whatever the project's name is, and merges them with the program's settings.
+ * @throws RunError that explains the problem and its fix
  */
 export function stackSettings(given: ControlPlaneSettings): {
   settings: Settings;

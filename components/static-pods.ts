@@ -3,9 +3,9 @@ import type { Settings } from "../providers/formats/settings.ts";
 import { staticPods } from "../providers/resources/static-pods/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Switches the API of a leaving master off. */
+/** Stops the API of a leaving master. */
 export class StaticPods extends ChainResource {
-  /** Host → the manifests that run there. */
+  /** The enabled static pod manifests on each host. */
   declare readonly manifests: pulumi.Output<Record<string, string[]>>;
 
   constructor(settings: Settings, options: pulumi.CustomResourceOptions) {

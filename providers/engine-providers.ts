@@ -1,4 +1,4 @@
-/** The providers that the engine loads. */
+/** The providers of all resource types, as the Pulumi engine loads them. */
 import { sshDriver } from "./actions/ssh-driver.ts";
 import { createProviders } from "./engine/lifecycle/provider.ts";
 import { resourceChain, retirementChain } from "./resources/chain.ts";

@@ -1,4 +1,4 @@
-/** Derives the change that planners work with from the open operations of a ledger. */
+/** Derives the Change that planners work with from the open operations of a ledger. */
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
@@ -47,7 +47,7 @@ const returningMaster = (operation: ReturnOperation): ReturningMaster => {
   return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
 };
 
-/** An undefined field is left out. */
+/** Returns the object without its undefined fields. */
 const defined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
   filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
 
@@ -91,14 +91,14 @@ function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
   return { id: removal.id, host: asHost(removal), ...(names && { names }), ...(logIn && { logIn }) };
 }
 
-/** @param masters in place of those of the configuration */
+/** @param masters the masters to use instead of the configured ones */
 export function changeOf(
   ledger: Ledger,
   { settings, removals, planners }: ChangeBasis,
   masters: HostAddresses = addressesOf(settings.masters),
 ): Change {
   const declared = declaredHosts(settings, masters);
-  // steps follow this order: the control plane leaves before the nodes
+  // Steps follow the order of the hosts, so the control plane is retired before the nodes.
   const controlPlane = filterKeys(ledger.hosts, (_name, { operations }) => operations?.node?.state !== "open");
   const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...controlPlane, ...ledger.hosts }, (_host, name) => {
     const record = ownValue(ledger.hosts, name) ?? {};
@@ -117,7 +117,7 @@ export function changeOf(
       uncleaned: settings.etcHosts === "clean" && line === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
-      // the names of a host that has left may be another host's by now
+      // The other names of a host that was retired earlier may belong to another host by now.
       names: isControlPlane || operations.return ? record.names : undefined,
       logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
     });
@@ -127,11 +127,10 @@ export function changeOf(
   return withNamesOfNodes(change, hostNamesOf(change));
 }
 
-/** The ledger in which nothing is worked on. */
 export const withoutOpenOperations = (ledger: Ledger): Ledger =>
   updateOperations(ledger, ({ operation }) => (operation.state === "open" ? { state: "waiting" } : undefined));
 
-/** The ledger in which these masters are being retired, without a decision. For questions, never for a whole run. */
+/** Opens retirements for these masters without Preflight's decision. Not to be used for a whole run. */
 export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger =>
   withOperations(ledger, "master", {
     ...operationsOn(ledger, "master"),
@@ -144,7 +143,7 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
     })),
   });
 
-/** Remembers the other names and the SSH settings of the change's hosts. Those of hosts that have left stay. */
+/** Records the other names and SSH settings of the change's hosts, and keeps those of retired hosts. */
 export function withNamesOf(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const ofLeft = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);

@@ -1,4 +1,4 @@
-/** What Preflight decides for a run, and what its parts decide from. */
+/** Preflight's decision about the operations of a run, and the inputs to that decision. */
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { PreflightResult } from "../model/check-result.ts";
 import type { Change, RemainingReference, World } from "../model/world.ts";
@@ -6,32 +6,32 @@ import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./
 
 export interface DecisionFacts {
   readonly world: World;
-  /** The change for which the world was collected: see `preflight/collect.ts`. */
+  /** The change for which the facts were collected: see `preflight/collect.ts`. */
   readonly survey: Change;
-  /** The transcript shows that the last `up` did not reach its end. Only read for inherited operations. */
+  /** True if the transcript shows that the last `up` did not finish. Only used for inherited operations. */
   readonly wasInterrupted: boolean;
 }
 
 export interface Decision {
-  /** With the operations of this run. */
+  /** The ledger with the operations of this run. */
   readonly ledger: Ledger;
-  /** As the last `up` stored it. */
+  /** The ledger as the last `up` stored it. */
   readonly stored: Ledger;
   /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
   readonly refusals: readonly Refusal[];
-  /** Inherited operations that may be unfinished. If the change is refused, these may be the cause. */
+  /** Refusals about inherited operations that may be unfinished, which may explain why a change is refused. */
   readonly unclear: readonly Refusal[];
   readonly remarks: Partial<Pick<PreflightResult, "notes" | "left">>;
-  /** The leaving masters that the cluster no longer knows, with the places that still list them as masters. */
+  /** Leaving masters that are no longer in the cluster, with the places that still list them as masters. */
   readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
-  /** Masters that are not touched any more: name → why. */
+  /** Retired masters that this program no longer touches, as a map from name to reason. */
   readonly over: Readonly<Record<string, string>>;
-  /** The leaving nodes that still have their Nodes. */
+  /** The leaving nodes whose Node objects still exist. */
   readonly presentNodes: readonly string[];
-  /** An earlier `up` has recorded who the nodes are. */
+  /** True if an earlier `up` has recorded the identities of the nodes. */
   readonly knewNodes: boolean;
-  /** Unreachable nodes, or hosts whose members are down, may still have to be edited. */
+  /** True if unreachable nodes, or hosts whose etcd members are down, may still need an edit. */
   readonly hasSilentHosts: boolean;
 }
 
@@ -49,20 +49,19 @@ export const noDecision: Decision = {
   hasSilentHosts: false,
 };
 
-/** What the decision about each kind of operation starts from. */
+/** The input to the decision about each kind of operation. */
 export interface DecisionInput {
   readonly ledger: Ledger;
   readonly world: World;
-  /** The declared hosts. Returning masters are set apart once they are decided. */
+  /** The declared hosts. Returning masters are only marked as such once their return is decided. */
   readonly change: Change;
-  /** The stack has no state: the cluster is being adopted. */
+  /** True if the stack has no state yet, so the cluster is being adopted. */
   readonly isFirstRun: boolean;
-  /** @see Decision.hasSilentHosts */
   readonly hasSilentHosts: boolean;
-  /** An id that no operation had before. */
+  /** Returns an operation id that has never been used. */
   readonly newId: (role: OperationRole, name: string) => string;
 }
 
-/** The operation once nothing is due for it. A host that does not answer may still need an edit. */
+/** Marks an operation with no remaining steps as done, or as waiting if an unreachable host may need an edit. */
 export const settleOperation = <T extends Operation>(operation: T, { hasSilentHosts }: DecisionInput): T =>
   hasSilentHosts ? { ...operation, state: "waiting", followUp: true } : { ...operation, state: "done" };

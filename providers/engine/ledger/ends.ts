@@ -1,6 +1,6 @@
 /**
- * The ends of operations. Preflight runs first and cannot read the last resource's state, so the last step of a run
- * writes them into a file on every master. The file can only close an operation, and a missing one refuses nothing.
+ * Records which operations have finished. Preflight runs first and cannot read the last resource's state, so the last
+ * step writes their ids to a file on every master. That file can only close operations, and may be missing.
  */
 import { masterPaths } from "../../cluster/paths.ts";
 import { ifReachable } from "../../formats/facts.ts";
@@ -16,7 +16,7 @@ declare module "../model/step.ts" {
   }
 }
 
-/** The line of an operation that left hosts behind. */
+/** The line for an operation that is finished except on hosts that were left for the next run. */
 const followUpLine = (id: string): string => `${id}+follow-up`;
 
 export const hostsCleanedLine = (id: string): string => `${id}+etc-hosts`;
@@ -32,11 +32,11 @@ export function planEnd(change: Change): Step[] {
   return [{ do: "record-end", host, ids, title }];
 }
 
-/** The lines that any declared master has. */
+/** Returns the lines of the file of finished operations, merged from all declared masters. */
 export const recordedLines = ({ hosts }: World, { settings }: Change): Set<string> =>
   new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
 
-/** Closes the operations whose end a declared master has recorded. */
+/** Closes the operations that a declared master has recorded as finished. */
 export function withRecordedEnds(ledger: Ledger, world: World, change: Change): Ledger {
   const lines = recordedLines(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {

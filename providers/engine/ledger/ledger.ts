@@ -1,4 +1,4 @@
-/** One record per host: how it is declared, who it is, and its operations. The state stores it; docs/state.md explains it. */
+/** The ledger stores each host's declaration, identity and operations in the Pulumi state. See docs/state.md. */
 import { z } from "zod";
 import { hostEgressSchema } from "../../cluster/api/egress.ts";
 import { nodeMarksSchema } from "../../cluster/api/node-labels.ts";
@@ -6,7 +6,7 @@ import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { logInFields } from "../../formats/settings.ts";
 
-/** Formats 1 and 2 had no ledger: see `migrate.ts`. */
+/** State formats 1 and 2 had no ledger: see `migrate.ts`. */
 export const ledgerVersion = 3;
 
 const hexId = z.string().regex(/^[0-9a-f]{1,64}$/);
@@ -15,23 +15,23 @@ export const timeSchema = z.string().regex(/^\d{1,12}$/);
 export const rolesSchema = z.array(z.enum(["master", "etcd", "node"])).readonly();
 
 export const identitySchema = z.object({
-  /** From /etc/machine-id. */
+  /** The content of /etc/machine-id. */
   machine: hexId.optional(),
-  /** The id of its etcd member. */
+  /** The id of the host's etcd member. */
   member: hexId.optional(),
-  /** When its Node was created. */
+  /** The creation time of the host's Node. */
   node: timeSchema.optional(),
 });
 
 export const nodeBindingSchema = z.object({
   address: z.string(),
-  /** The name of its Node; absent if it never had one. */
+  /** The name of the host's Node. Undefined if the host never had a Node. */
   node: z.string().optional(),
-  /** When that Node was created, in seconds since the epoch. */
+  /** The creation time of the Node, in seconds since the epoch. */
   created: z.number().optional(),
-  /** The names and addresses of that Node which no other Node has. */
+  /** The Node's names and addresses that no other Node has. */
   others: z.array(z.string()).optional(),
-  /** The machine id that its kubelet reported. */
+  /** The machine id that the kubelet reported. */
   machine: z.string().optional(),
   logIn: z.object(logInFields).optional(),
 });
@@ -50,55 +50,55 @@ const operationFields = {
   /** The roles that the host loses or gains. */
   roles: rolesSchema,
   /**
-   * - `open`: this run works on it
+   * - `open`: this run works on the operation
    * - `waiting`: it is unfinished, but nothing can be done for it now
-   * - `done`: the cluster shows nothing left to do; a resource that has not had its turn yet still takes it
-   * - `ended`: a run has recorded its end on the masters
-   * - `superseded`: another host has the name or the address now, or an operation on the whole master covers it
+   * - `done`: the cluster shows nothing left to do, but a resource that has not processed it yet still does so
+   * - `ended`: a run has recorded it as finished on the masters
+   * - `superseded`: another host has the name or address now, or an operation on the whole master includes it
    */
   state: z.enum(["open", "waiting", "done", "ended", "superseded"]),
-  /** It comes from a state without a ledger, which cannot tell an interrupted run from a finished one. */
+  /** Set if migrated from a state without a ledger, which does not show whether its last run finished. */
   inherited: z.literal(true).optional(),
-  /** The host's own part is finished. Only hosts that were left behind may still need an edit. */
+  /** Set if the work on the host is finished, but hosts that an earlier run skipped may still need an edit. */
   followUp: z.literal(true).optional(),
-  /** Only the lists on other hosts are edited. */
+  /** Set if only the lists on other hosts are edited, and not the host itself. */
   listsOnly: z.literal(true).optional(),
 };
 
 const outSchema = z.object({
   ...operationFields,
   direction: z.literal("out"),
-  /** When a master's retirement began; the first releases kept no time. */
+  /** The time when a master's retirement began. The first releases did not record it. */
   left: timeSchema.optional(),
-  /** The labels and taints of the master's Node at that time. */
+  /** The labels and taints of the master's Node when the retirement began. */
   marks: nodeMarksSchema.optional(),
-  /** Of the master's HostSubnet, if it had any. */
+  /** The egress settings of the master's HostSubnet, if it had any. */
   egress: hostEgressSchema.optional(),
-  /** What depends on the host, as sentences. The cluster stops showing some of it once the host is drained. */
+  /** Descriptions of what depends on the host. They are stored because the drain hides some of these facts. */
   dependents: z.array(z.string()).readonly().optional(),
-  /** Its entries were deleted from /etc/hosts, as far as that was allowed. */
+  /** Set once the host's entries have been deleted from /etc/hosts, as far as that was allowed. */
   hostsCleaned: z.literal(true).optional(),
   hadMember: z.literal(true).optional(),
-  /** The retirement gives up a replacement, which may not have removed this member of the lost machine yet. */
+  /** The lost machine's etcd member, which may still exist if this retirement cancels a replacement. */
   lostMember: z.string().optional(),
 });
 
-/** What a master's return has to remember. */
+/** The data that is stored for a master's return. */
 export const returnSchema = z.object({
   /**
-   * When its retirement began; `0` if that is unknown. For a master that lost its machine and was never retired, a
-   * number that none of its returns had before. The last step on the host writes it into an annotation of the Node.
+   * The time when the retirement began, or `0` if unknown. For a lost machine that was never retired, a number that no
+   * earlier return of this master used. The last step on the host writes it into an annotation of the Node.
    */
   left: timeSchema,
-  /** It had left etcd, or without a member the Nodes. Otherwise a half-finished retirement is reversed. */
+  /** True if the master had left etcd (if it had no member: lost its Node). False if it is only half retired. */
   wasOut: z.boolean(),
-  /** Empty if that was never read. */
+  /** The machine id. Empty if it was never read. */
   machine: z.string(),
-  /** Of its Node, as the retirement found it. */
+  /** The labels and taints that the Node had before the retirement. */
   marks: nodeMarksSchema.optional(),
-  /** Of its HostSubnet, as the retirement found it. */
+  /** The egress settings that the HostSubnet had before the retirement. */
   egress: hostEgressSchema.optional(),
-  /** The member whose data was lost with the old machine, if etcd still listed it. */
+  /** The etcd member whose data was lost with the old machine, if etcd still listed it. */
   lostMember: z.string().optional(),
 });
 
@@ -108,18 +108,18 @@ const adoptionSchema = z.object({ ...inFields, source: z.literal("scale-up") });
 const rejoinSchema = z.object({ ...inFields, source: z.literal("disk") });
 
 const hostRecordSchema = z.object({
-  /** The lists that had its line at the last `up`, each with the address there. Nodes have `node` instead. */
+  /** The host's address in `masters` and in `etcd.hosts` at the last `up`. Nodes use `node` instead. */
   lines: z.object({ master: z.string().optional(), etcd: z.string().optional() }).optional(),
-  /** Its address in `loadBalancers`, if it had that line together with one in `masters` or `nodes`. */
+  /** The host's address in `loadBalancers`, if it was also declared in `masters` or `nodes`. */
   sharedBalancer: z.string().optional(),
-  /** Of a master, an etcd host or a load balancer. */
+  /** The identity of a master, an etcd host or a load balancer. */
   identity: identitySchema.optional(),
-  /** The Node and the machine that its line in `nodes` is bound to. */
+  /** The Node and the machine that the host's entry in `nodes` refers to. */
   node: nodeBindingSchema.optional(),
-  /** Its other names, and its own SSH settings. They cannot be looked up once the host or its line is gone. */
+  /** The host's other names and SSH settings, which cannot be looked up once the host or its line is gone. */
   names: namesSchema.optional(),
   logIn: logInSchema.optional(),
-  /** The latest operation on each role. A master's operation covers its member and its Node too. */
+  /** The latest operation on each role. A master's operation includes its etcd member and its Node. */
   operations: z
     .object({
       master: z.union([outSchema, masterReturnSchema, adoptionSchema]).optional(),
@@ -144,7 +144,6 @@ export type Ledger = z.infer<typeof ledgerSchema>;
 type OperationsByRole = NonNullable<HostRecord["operations"]>;
 export type OperationRole = keyof OperationsByRole;
 export type Operation<R extends OperationRole = OperationRole> = NonNullable<OperationsByRole[R]>;
-/** By host name. */
 export type Operations<R extends OperationRole = OperationRole> = Readonly<Record<string, Operation<R>>>;
 
 export const emptyLedger: Ledger = { version: ledgerVersion, hosts: {} };
@@ -157,10 +156,10 @@ export const isUnfinished = (operation: Operation | undefined): boolean =>
 export const isReturn = (operation: Operation | undefined): operation is ReturnOperation =>
   operation?.direction === "in" && "wasOut" in operation;
 
-/** A run may have finished the host's own part, and an administrator may have changed the host since. */
+/** True if a run may have finished the operation and the host was changed since, so no service may be started. */
 export const forbidsStarts = ({ inherited, followUp }: Operation): boolean => inherited === true || followUp === true;
 
-/** One field of every record that has it. */
+/** Returns one field of every host record that has it, by host name. */
 export const fieldOf = <K extends keyof HostRecord>(
   { hosts }: Ledger,
   key: K,
@@ -172,7 +171,7 @@ export const operationsOn = <R extends OperationRole>({ hosts }: Ledger, role: R
 export const removalsOn = ({ hosts }: Ledger, role: OperationRole): Record<string, Removal> =>
   mapValues(hosts, ({ operations }) => (operations?.[role]?.direction === "out" ? operations[role] : undefined));
 
-/** The operation by which a host left: that on its greatest role. Undefined if another host has taken its place. */
+/** Finds a host's removal, trying the roles master, node and etcd in turn. Undefined if it is superseded. */
 export function retirementIn({ operations = {} }: HostRecord): { role: OperationRole; removal: Removal } | undefined {
   const role = (["master", "node", "etcd"] as const).find((each) => operations[each]?.direction === "out");
   const removal = role && operations[role];
@@ -190,7 +189,7 @@ export const listOperations = (ledger: Ledger): ListedOperation[] =>
     Object.entries(operationsOn(ledger, role)).map(([name, operation]) => ({ name, role, operation })),
   );
 
-/** The hosts that had a line in this list at the last `up`. */
+/** Returns the hosts that were declared in this list at the last `up`. */
 export const linesIn = ({ hosts }: Ledger, list: "master" | "etcd"): HostAddresses =>
   mapValues(hosts, ({ lines }) => lines?.[list]);
 
@@ -200,7 +199,7 @@ const withoutEmpty = <T extends object>(fields: T): T =>
     (_key, value) => typeof value === "string" || Object.keys(value ?? {}).length > 0,
   ) as T;
 
-/** Replaces one field in all records: a host without a value loses it. A record that has nothing left is removed. */
+/** Replaces one field in all records. Hosts without a value lose the field, and empty records are removed. */
 export function withField<K extends keyof HostRecord>(
   ledger: Ledger,
   key: K,
@@ -212,7 +211,7 @@ export function withField<K extends keyof HostRecord>(
   return { ...ledger, hosts: withoutEmpty(hosts) };
 }
 
-/** Replaces the operations on one role: a host without one loses it. */
+/** Replaces all operations on one role. A host that is not in `operations` loses its operation. */
 export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R, operations: Operations<R>): Ledger =>
   withField(
     ledger,
@@ -222,7 +221,7 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
     ),
   );
 
-/** New values for the fields that all operations have, or for those of a removal; undefined removes one. */
+/** New values for the fields of an operation. An undefined value removes the field. */
 export type OperationUpdate = Partial<
   Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "hostsCleaned">
 >;
@@ -245,7 +244,6 @@ export function updateOperations(
 
 const withoutUndefined = (fields: object): object => filterKeys({ ...fields }, (_key, value) => value !== undefined);
 
-/** Records the lines of this `up`. */
 export const withDeclaredLines = (ledger: Ledger, masters: HostAddresses, etcdHosts: HostAddresses): Ledger =>
   withField(
     ledger,

@@ -45,7 +45,7 @@ export const olderKeysSchema = z.object({
 
 type OlderKeys = z.infer<typeof olderKeysSchema>;
 
-/** With those that only described one run. An update drops them all. */
+/** All keys of the older formats, including those that only described one run. An update removes them. */
 export const olderKeys: readonly string[] = [
   ...Object.keys(olderKeysSchema.shape),
   ...["leaving", "unfinished", "leavingMembers", "returning", "leavingNodes"],
@@ -56,7 +56,7 @@ export interface DeclaredLines {
   readonly etcdHosts: Readonly<Record<string, string>>;
 }
 
-/** Every resource derives the same id for the same operation, so the migration itself updates none of them. */
+/** Every resource derives the same id for the same operation, so the migration alone causes no update. */
 const inherited = (isUnfinished: boolean, ...what: readonly (string | number | undefined)[]) =>
   ({
     id: `inherited-${sha256Hex(what.join(" ")).slice(0, 16)}`,
@@ -65,7 +65,7 @@ const inherited = (isUnfinished: boolean, ...what: readonly (string | number | u
   }) as const;
 
 function masterOperations(keys: OlderKeys, { masters }: DeclaredLines): Operations<"master"> {
-  // the first releases list all who ever left, and not who is still leaving
+  // The first releases list all retired masters, and do not record which retirements are unfinished.
   const begun = keys.begun ?? keys.retired;
   const retirements = mapValues(keys.retired, (address, name): Operation<"master"> => {
     const { left, marks } = keys.known[name] ?? {};
@@ -115,7 +115,7 @@ const nodeOperations = ({ nodesOut }: OlderKeys): Operations<"node"> =>
   }));
 
 export function migrateToLedger(keys: OlderKeys, lines: DeclaredLines): Ledger {
-  // the member that was stored during a replacement may be the old machine's
+  // A member id that was stored during a replacement may belong to the old machine.
   const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
     filterKeys(
       { machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node },

@@ -1,4 +1,4 @@
-/** The one place where a stored ledger is parsed. */
+/** Parses and validates a stored ledger. */
 import type { z } from "zod";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -20,8 +20,8 @@ function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, at: readonly str
 
 /**
  * @param properties a resource's stored inputs or outputs, in any state format
- * @param lines what they declare; only needed to migrate
- * @throws Refusal if an entry does not parse, or a later release wrote the state
+ * @param lines the hosts that those properties declare, which are only needed for a migration
+ * @throws Refusal if an entry is invalid, or a later release wrote the state
  */
 export function parseLedger(properties: Readonly<Record<string, unknown>>, lines: DeclaredLines): Ledger {
   const stored = properties["ledger"] as { readonly version?: unknown } | null | undefined;
@@ -34,7 +34,7 @@ export function parseLedger(properties: Readonly<Record<string, unknown>>, lines
   return parseOrRefuse(ledgerSchema, stored, ["ledger"]);
 }
 
-/** The masters and etcd hosts whose latest operation in a resource's state is a removal. @throws Refusal */
+/** Returns the masters and etcd hosts whose latest stored operation is a removal. @throws Refusal */
 export function removedHostsIn(properties: object): Record<string, Removal> {
   const ledger = parseLedger({ ...properties }, { masters: {}, etcdHosts: {} });
   return { ...removalsOn(ledger, "etcd"), ...removalsOn(ledger, "master") };

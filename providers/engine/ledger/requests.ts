@@ -1,4 +1,4 @@
-/** What the configuration asks for, compared with the ledger. No host is queried: `decide` checks these against the facts. */
+/** Compares the configuration with the ledger to find the requested operations. No host is queried. */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
@@ -9,7 +9,7 @@ import { sharedBalancerState } from "./shared-balancers.ts";
 
 type Lists = Pick<Settings, "masters">;
 
-/** Masters whose lines were deleted since the last `up`. */
+/** Masters whose lines were deleted from the configuration since the last `up`. */
 export const deletedMasters = (ledger: Ledger, { masters }: Lists): HostAddresses =>
   filterKeys(linesIn(ledger, "master"), (name) => !(name in masters));
 
@@ -23,7 +23,7 @@ export function addedMasters(ledger: Ledger, { masters }: Lists): string[] {
   return Object.keys(masters).filter((name) => !(name in before));
 }
 
-/** Masters that had `etcd: false` and have it no more. Only a member that this program removed is joined again. */
+/** Masters from which `etcd: false` was removed. Only a member that this program removed can rejoin etcd. */
 export const rejoinCandidates = (ledger: Ledger, settings: Lists): string[] =>
   Object.keys(settings.masters).filter((name) => {
     const { lines, operations: { etcd } = {} } = ledger.hosts[name] ?? {};
@@ -31,17 +31,15 @@ export const rejoinCandidates = (ledger: Ledger, settings: Lists): string[] =>
     return etcd.direction === "out" ? etcd.roles.includes("etcd") : isUnfinished(etcd);
   });
 
-/** Nodes whose lines were deleted since the last `up`. */
 export const deletedNodes = ({ hosts }: Ledger, { nodes }: Pick<Settings, "nodes">): HostAddresses =>
   mapValues(hosts, ({ node, operations }, name) =>
     operations?.node === undefined && !Object.hasOwn(nodes, name) ? node?.address : undefined,
   );
 
-/** Hosts whose lines were deleted from `etcd.hosts` since the last `up`. */
 export const deletedEtcdHosts = (ledger: Ledger, { etcd }: Pick<Settings, "etcd">): HostAddresses =>
   filterKeys(linesIn(ledger, "etcd"), (name) => !(name in etcd.hosts));
 
-/** The starts of the machine ids that are acknowledged for a host. */
+/** Returns the machine id prefixes that `machine-changed` entries acknowledge for a host. */
 export function acknowledgedMachines(name: string, { acknowledge }: Pick<Settings, "acknowledge">): string[] {
   const start = `machine-changed:${name}:`;
   return acknowledge.filter((entry) => entry.startsWith(start)).map((entry) => entry.slice(start.length));
@@ -52,7 +50,7 @@ export interface RequestedOperation {
   readonly kind: "retire" | "retire node" | "remove member" | "rejoin" | "return" | "replace" | "adopt";
 }
 
-/** Everything that was edited since the last `up`. */
+/** Returns all operations that edits of the configuration have requested since the last `up`. */
 export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperation[] {
   const added = addedMasters(ledger, settings);
   const [retired, membersOut] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
@@ -78,8 +76,8 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
 }
 
 /**
- * A line that is renamed or moves to another list retires nothing. An etcd host or load balancer that was a node too has
- * not moved.
+ * Omits nodes that were only renamed or moved to another list. A node that was already declared as an etcd host or a
+ * load balancer has not moved.
  */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
   const members = linesIn(ledger, "etcd");

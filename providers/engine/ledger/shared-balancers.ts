@@ -1,6 +1,6 @@
 /**
- * Load balancers that run on a master or a node. The ledger remembers them, because the configuration alone cannot tell
- * a deleted line of such a host from a line that was moved to `loadBalancers`.
+ * Load balancers that run on a master or a node. The ledger records them, because the configuration alone does not show
+ * whether such a host's line was deleted or was moved to `loadBalancers`.
  */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
@@ -8,7 +8,7 @@ import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import type { ChangeHost } from "../model/change-hosts.ts";
 import { type Ledger, fieldOf, removalsOn, withField } from "./ledger.ts";
 
-/** Accepts that a load balancer is no longer declared, whatever its pools name. */
+/** The risk that accepts removing a load balancer from the configuration, whatever its pools still list. */
 export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
 
 /** Undefined if the ledger has no such load balancer, or another line has taken its name or address. */
@@ -22,8 +22,8 @@ export function sharedBalancerState(name: string, ledger: Ledger, settings: Sett
 }
 
 /**
- * Records those of this `up`. An entry outlives the host's other role, and a deleted line until that is acknowledged.
- * @param isFirstRun a master that it finds half retired has no line any more, and counts too
+ * Records the shared load balancers. An entry is kept after the host's other role is retired, and after its own line is
+ * deleted until that is acknowledged. In the first run, half-retired masters count too, although undeclared.
  */
 export function withSharedBalancers(ledger: Ledger, settings: Settings, isFirstRun: boolean): Ledger {
   const kept = filterKeys(fieldOf(ledger, "sharedBalancer"), (name) => {

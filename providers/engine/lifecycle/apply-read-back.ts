@@ -1,4 +1,4 @@
-/** After a lost answer the hosts are asked whether the step is done. If not, this run never repeats it. */
+/** If a command's response is lost, checks on the hosts whether its step took effect. The step is not retried. */
 import { messageOf } from "../../formats/text/refusal.ts";
 import { unknownOutcomes } from "../../remote/host/errors.ts";
 import { requireEngine } from "../../remote/machine/engine.ts";
@@ -9,33 +9,28 @@ import { stepLabel } from "../pages/steps.ts";
 import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-steps.ts";
 import { type Chain, type StepContext, actionOf } from "./session.ts";
 
-/** Seconds between two looks. */
 const interval = 2;
 
-/** Fresh facts, and the steps that are due according to them. */
 export interface FreshPlan {
   readonly world: World;
   readonly change: Change;
   readonly due: readonly Step[];
 }
 
-/** Why the hosts do not show that the step was done; undefined: they do. */
+/** Returns the reason why the step does not count as done, or undefined if it does. */
 export const reasonUndone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
   isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
-/** Seconds to wait for a step's effect: a command that was cut off here may go on running on the host. */
+/** Returns how long to wait for a step's effect. A command may keep running after its connection is lost. */
 function patienceFor(step: Step, lost: unknown, chain: Chain): number {
-  // if a load balancer's answer was lost, no command is under way on the master itself
+  // If the lost response was a load balancer's, no command is running on the master itself.
   const isOwn = unknownOutcomes(lost).some(({ host }) => host === step.host);
   return (isOwn ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }
 
 /**
- * Looks until the hosts show the steps done, for as long as they may take.
- * @param open steps that were begun and have no end
- * @param look asks the hosts, and plans anew
- * @returns the steps that are left
- * @throws Error with the step, what it failed with (host and elapsed time), and what was read back
+ * Polls the hosts until the `open` (started but unfinished) steps have taken effect, and returns the remaining steps.
+ * @throws Error after the time limit, with the original failure and what the hosts show
  */
 async function readStepsBack(
   open: readonly Step[],
@@ -65,9 +60,9 @@ async function readStepsBack(
 }
 
 /**
- * Carries out a plan, and reads a step back if its answer is lost.
- * @param look undefined for steps whose effect the hosts do not show
- * @returns the steps that are left after reading back; undefined when the plan ran to its end
+ * Runs a plan, and checks a step's effect if its response is lost.
+ * @param replan undefined for steps whose effect cannot be seen on the hosts
+ * @returns the remaining steps after such a check, or undefined if the plan ran to completion
  */
 export async function carryOutOrReadBack(
   context: StepContext,

@@ -1,4 +1,4 @@
-/** Carries out a plan, stage by stage, and reports its progress. */
+/** Runs a plan stage by stage, and reports its progress. */
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { runWithFaults } from "../../remote/fault-injection/inject.ts";
 import { FatalHostError } from "../../remote/host/errors.ts";
@@ -16,31 +16,30 @@ import type { StepRecord } from "./resource-definition.ts";
 import { type Session, type StepContext, actionOf } from "./session.ts";
 import { requireChangeAllowed } from "./step-context.ts";
 
-/** Updated while the plan runs, so that whoever catches a failure knows how far it came. */
+/** Updated while the plan runs, so that the code that catches a failure knows which steps were done. */
 export interface StepProgress {
-  /** Step → `Date.now()` at its start. A step that is begun and not done may have had any part of its effect. */
+  /** The start time of each step. A step that has started and is not done may have had a partial effect. */
   readonly begun: Map<Step, number>;
   readonly done: Set<Step>;
   readonly records: StepRecord[];
-  /** Hosts that were left behind, with the reason. */
+  /** The hosts that were left for the next run, with the reason. */
   readonly left: Map<string, string>;
 }
 
 export interface PlannedSteps {
-  /** The resource's type. */
   readonly resource: string;
   readonly steps: readonly Step[];
-  /** Why a due step may not be done; asked for all steps before the first begins. */
+  /** Checks whether a step is allowed. It is called for all steps before the first one starts. */
   readonly refused: (step: Step) => Refusal | undefined;
-  /** Tells which step begins: `2/3 master-0: …`, or how many hosts are done. */
+  /** Reports progress: the step that starts (`2/3 master-0: …`), or the number of finished hosts. */
   readonly begin: (text: string, step?: Step) => void;
-  /** A step was proved. */
+  /** Called after a step is done and verified. */
   readonly note: (step: Step, took: string) => void;
 }
 
 export const isSkipped = (step: Step, { left }: StepProgress): boolean => step.needsAllHosts === true && left.size > 0;
 
-/** @throws Refusal before anything is touched, or the failure of a step; no other step is running by then */
+/** @throws Refusal before any change, or the error of a failed step once no other step is running */
 export async function carryOutSteps(context: StepContext, plan: PlannedSteps, progress: StepProgress): Promise<void> {
   for (const step of plan.steps) {
     const refusal = plan.refused(step);
@@ -70,15 +69,14 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
   }
 }
 
-/** @throws what keeps the run from going on with other hosts */
+/** Throws if the error must stop the whole run, and not only the work on one host. */
 async function requireHostAtFault(context: StepContext, error: unknown): Promise<void> {
-  // pulumi is gone, or the lock, or the record: that is no fault of the host
+  // If pulumi has exited, the lock is lost or the audit record cannot be written, the host is not the cause.
   await requireChangeAllowed(context);
   context.session.record.require();
   if (error instanceof FatalHostError || error instanceof Interrupted) throw error;
 }
 
-/** Carries out one step, and reports its start and end. */
 async function carryOutStepAloud(
   context: StepContext,
   plan: PlannedSteps,
@@ -92,7 +90,7 @@ async function carryOutStepAloud(
   context.say(`${which} done in ${took}`);
 }
 
-/** @returns how long it took */
+/** @returns the formatted duration */
 async function carryOutStep(
   context: StepContext,
   { resource, steps, note }: PlannedSteps,
@@ -115,7 +113,7 @@ async function carryOutStep(
   return took;
 }
 
-/** Works on several hosts at once. One that fails is left behind, unless its failure may hit the next one too. */
+/** Works on several hosts in parallel. A failed host is left for the next run, unless the error is fatal. */
 async function carryOutApart(
   context: StepContext,
   plan: PlannedSteps,
@@ -144,7 +142,7 @@ async function carryOutApart(
   }
 }
 
-/** Tells every 10 hosts, or after 10 s, how far it is. */
+/** Reports progress after every 10 hosts, and after 10 s without a report. */
 function countingHosts(
   total: number,
   progress: StepProgress,
@@ -166,10 +164,9 @@ function countingHosts(
 }
 
 /**
- * Does one step.
- * @param place its position in the run; if given, the step is recorded
- * @returns what the outputs keep: the record of a backup or snapshot, or a report
- * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
+ * Runs one step, and returns its result for the outputs: the record of a backup or snapshot, or a report.
+ * @param place the step's position in the run; if given, the step is written to the audit record
+ * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
  */
 export function applyStep(context: StepContext, step: Step, place?: StepPlace): Promise<object | undefined> {
   const action = actionOf(step, context.session.chain);
@@ -187,10 +184,9 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
   );
 }
 
-/** Seconds that a cluster in trouble has to answer. */
 const secondsToAnswer = 20;
 
-/** After a failure: how the cluster stands, and what comes next. Empty where nobody reads it. */
+/** Describes the cluster's status after a failure, and what to do next. Empty without a Pulumi engine. */
 export async function clusterAfterFailure(session: Session, change: Change): Promise<string> {
   if (!session.pages.log.hasEngine) return "";
   session.forget();

@@ -1,4 +1,4 @@
-/** With an approved plan, `up` does exactly that plan on exactly the files that it showed, or nothing. */
+/** Refuses a run if its plan or its files differ from the approved plan, or if it skips earlier resources. */
 import { readFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -9,10 +9,10 @@ import { type PlanDocument, planSchema } from "../pages/document.ts";
 import { allBefore } from "./declared-resources.ts";
 import type { Session } from "./session.ts";
 
-/** Names the file that a preview writes its plan to, as a document. */
+/** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planVariable = "OPENSHIFT_MASTERS_PLAN";
 
-/** Why the plan of a preview may not be done; undefined when it is the approved one, or any will do. */
+/** Returns undefined if the plan's hash is the approved one, or if no approval is required. */
 export function refusalUnlessApproved(plan: string): Refusal | undefined {
   const approved = process.env[approvedVariable];
   return approved === undefined || approved === plan
@@ -23,7 +23,7 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
       );
 }
 
-/** Refuses each file that the approved plan edits and that has changed since. */
+/** Returns a refusal for each file that the approved plan edits and that has changed since. */
 export function refusalsOfChangedFiles(world: World, change: Change): Refusal[] {
   const path = process.env[planVariable];
   if (process.env[approvedVariable] === undefined || path === undefined) return [];
@@ -45,7 +45,7 @@ export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: Worl
   const edited = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),
   );
-  // a second edit of a file is made on what the first one writes
+  // Only a file's first edit is compared, because later edits start from its result.
   const first = [...groupBy(edited, ({ where }) => where).values()].map(([edit]) => edit);
   return first.flatMap(({ where, before }) => ((current.get(where)?.sha256 ?? before) === before ? [] : where));
 }
@@ -55,7 +55,7 @@ interface ReadFile {
   readonly sha256: string;
 }
 
-/** Every file among the facts, wherever it stands in them. */
+/** Finds all files in the facts, at any depth. */
 function filesIn(facts: unknown): ReadFile[] {
   if (typeof facts !== "object" || facts === null || ArrayBuffer.isView(facts)) return [];
   const files =
@@ -65,10 +65,10 @@ function filesIn(facts: unknown): ReadFile[] {
   return [...files, ...Object.values(facts).flatMap(filesIn)];
 }
 
-/** Set on a lab, a run may do a part of the chain. */
+/** On a lab, this environment variable allows a run of only some resources. */
 const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 
-/** @throws Refusal when `--target` or `--exclude` skipped earlier resources, and with them checks or backups */
+/** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
 export function requireWholeRun(session: Session, label: string): void {
   if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
   const missing = allBefore(session.chain, session.settings, label).filter(

@@ -1,9 +1,9 @@
-/** The resources of a stack and their inputs, as the configuration declares them. */
+/** The resources that the configuration declares, their inputs, and the order in which they run. */
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import { type Inputs, resourceLabel } from "../model/inputs.ts";
 
-/** The part of a resource's definition that says how it appears in a stack. */
+/** The part of a resource's definition that determines how it appears in a stack. */
 export interface DeclaredKind<I = object> {
   /** The last word of the resource's type, e.g. `LoadBalancerPool`. */
   readonly type: string;
@@ -13,12 +13,11 @@ export interface DeclaredKind<I = object> {
   readonly beside?: string;
   /** The input that maps host names to addresses, written as `https://a:2380`, `a:8443` or `a`. */
   readonly list: string;
-  /** Inputs in addition to the list of masters, or in its place. */
+  /** Returns inputs that are added to the list of masters, or replace it. */
   inputs?(settings: Settings, name: string): I;
 }
 
 export interface KindsOfStack<Kind extends DeclaredKind = DeclaredKind> {
-  /** The resources that a stack with these settings has, in their order. */
   kinds(settings: Settings): readonly Kind[];
 }
 
@@ -34,7 +33,7 @@ export const declaredInputs = (kind: DeclaredKind, settings: Settings, name: str
   ...kind.inputs?.(settings, name),
 });
 
-/** In the chain's order; load balancers of the kind `command` are not included. */
+/** Returns the resources in the chain's order, without load balancers of the kind `command`. */
 export function declaredResources<Kind extends DeclaredKind>(
   chain: KindsOfStack<Kind>,
   settings: Settings,
@@ -49,10 +48,10 @@ export function declaredResources<Kind extends DeclaredKind>(
   );
 }
 
-/** Each resource's label, in the chain's order → those that it waits for itself; with all load balancers. */
+/** Maps each resource's label, in the chain's order, to its direct dependencies. Includes all load balancers. */
 export function waitingOrder(chain: KindsOfStack, settings: Settings): Map<string, readonly string[]> {
   const order = new Map<string, readonly string[]>();
-  // what the last resource waited for, and what the next one has to
+  // The dependencies of the previous resource, and those of the next resource.
   let [start, ends]: [readonly string[], readonly string[]] = [[], []];
   for (const kind of chain.kinds(settings)) {
     const turns =
@@ -68,7 +67,7 @@ export function waitingOrder(chain: KindsOfStack, settings: Settings): Map<strin
   return order;
 }
 
-/** The labels of all that have to end before this resource begins, in the chain's order. */
+/** Returns the labels of all direct and indirect dependencies of a resource, in the chain's order. */
 export function allBefore(chain: KindsOfStack, settings: Settings, label: string): string[] {
   const order = waitingOrder(chain, settings);
   const earlier = new Set(order.get(label));
@@ -78,9 +77,8 @@ export function allBefore(chain: KindsOfStack, settings: Settings, label: string
 }
 
 /**
- * The first one goes alone: it proves the change before any other meets it. The haproxies behind it go together, but
- * for one that is restarted, which is away meanwhile. An administrator's own commands never run beside each other.
- * @returns their names, turn by turn
+ * Groups load balancers into batches. The first runs alone, as a canary. Later haproxies run in parallel, except one
+ * that needs a restart, which causes downtime. Load balancers of the kind `command` always run alone.
  */
 export function balancerTurns(names: readonly string[], { loadBalancers }: Settings): string[][] {
   const isSociable = (name: string | undefined): boolean => {

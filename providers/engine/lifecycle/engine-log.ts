@@ -1,11 +1,11 @@
-/** Messages for people go through the engine's log: it would show printed lines twice. Without it they are printed. */
+/** Sends messages to Pulumi's log, because Pulumi shows stdout twice. Without an engine, they are printed. */
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type EngineLogger, connectEngineLog } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
 import { isRefreshedPlan } from "./refresh-option.ts";
 
-/** Characters of one message; the engine's limit is 4 MiB. */
+/** In characters. Pulumi's limit is 4 MiB. */
 const longestMessage = 1_000_000;
 
 export class EngineLog {
@@ -23,15 +23,13 @@ export class EngineLog {
     return this.#engine !== undefined;
   }
 
-  /** Every detail is shown: without an engine, or with `--diff`. */
   get showsAll(): boolean {
     return !this.hasEngine || this.command.diff;
   }
 
   /**
-   * Shows what a resource is doing: beside its row, or as a line in a pipeline's log and with `--diff`. It is not
-   * awaited, since a stopped engine must not stop the work.
-   * @param label names the resource where there is no row
+   * Shows progress in the resource's row, or as a log line in CI and with `--diff` (prefixed with `label`). The call is
+   * not awaited, so that a stopped engine does not block the work.
    */
   now(urn: string | undefined, label: string, text: string): void {
     if (!this.hasEngine) printLines(label, text);
@@ -39,7 +37,7 @@ export class EngineLog {
     else if (urn !== undefined) void this.#log(urn, rowText(text.trim().split("\n")[0] ?? ""), true);
   }
 
-  /** Logs a text that stays; the engine shows it last, beside the stack. */
+  /** Logs a permanent message. Pulumi shows it at the end, under the stack. */
   async page(text: string): Promise<void> {
     if (text === "") return;
     if (!this.hasEngine) printLines("", text);
@@ -48,7 +46,7 @@ export class EngineLog {
         await this.#log("", text.slice(from, from + longestMessage), false);
   }
 
-  /** Logs a warning, once in a run. Without an engine it goes to stderr. */
+  /** Logs each warning only once per run. Without an engine, it goes to stderr. */
   warn(text: string): void {
     if (this.#warned.has(text)) return;
     this.#warned.add(text);
@@ -70,27 +68,26 @@ export const withLabel = (label: string, text: string): string =>
     .map((line) => (label === "" ? line : `[${label}] ${line}`))
     .join("\n");
 
-/** A row has room for one line. */
 const rowText = (line: string): string => (line.length > 120 ? `${line.slice(0, 119)}…` : line);
 
-/** For tests and benchmarks, which drive the resources without an engine. */
+/** Used by tests and benchmarks, which run the resources without an engine. */
 function printLines(label: string, text: string): void {
   for (const line of withLabel(label, text).split("\n")) console.log(escapeControls(line));
 }
 
-/** How the `pulumi` that started this process was called. */
+/** The options of the `pulumi` command that started this process. */
 export interface EngineCommand {
-  /** `--diff`, or output that programs read: every file and command. */
+  /** True with `--diff` or machine-readable output. Every file and command is then shown. */
   readonly diff: boolean;
-  /** `pulumi refresh`: nothing is planned. */
+  /** True for `pulumi refresh`, which makes no plan. */
   readonly refreshes: boolean;
-  /** A preview or an `up` with a refresh: that refresh queries no host, and the plan finds the drift. */
+  /** True for a preview or an `up` with a refresh. That refresh queries no host, because the plan finds the drift. */
   readonly plansDrift: boolean;
-  /** The output goes to a terminal; otherwise each line of progress stays in a log. */
+  /** True if the output goes to a terminal. Otherwise every progress line is kept in a log. */
   readonly terminal: boolean;
 }
 
-/** Undefined without an engine, and where there is no /proc that tells. */
+/** Returns undefined if there is no engine, or if /proc cannot be read. */
 function engineCommand(): EngineCommand | undefined {
   if (engineAddress() === undefined) return undefined;
   try {
@@ -110,7 +107,7 @@ function engineCommand(): EngineCommand | undefined {
   return undefined;
 }
 
-/** The engine starts a provider in the project's folder. */
+/** Pulumi starts a provider in the project's folder. */
 const readProjectFile = (): string =>
   ["Pulumi.json", "Pulumi.yaml", "Pulumi.yml"].filter(existsSync).map((path) => readFileSync(path, "utf8"))[0] ?? "";
 

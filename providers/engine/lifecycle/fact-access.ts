@@ -1,4 +1,4 @@
-/** The part of the session that a look needs. */
+/** The part of the session that fact collectors use. */
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
@@ -13,7 +13,7 @@ export interface FactSource extends ProbeContext {
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 
-/** Each collector adds its part of the world, and never throws. */
+/** Each collector returns its part of the World, and never throws. */
 export type FactCollectors = Readonly<
   Record<
     ExtraFacts,
@@ -21,24 +21,23 @@ export type FactCollectors = Readonly<
   >
 >;
 
-/** The remaining masters that answer. */
 export const answeringMasters = (world: World, change: Change): [name: string, address: string][] =>
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
 
-/** The master through which the cluster is queried; undefined if the cluster's API did not answer. */
+/** Returns the master through which to query the cluster, or undefined if the cluster's API is unreachable. */
 export function masterToQuery(session: FactSource, world: World, change: Change): RemoteHost | undefined {
   const [through] = isReachable(world.cluster) ? answeringMasters(world, change) : [];
   return through && session.host(...through);
 }
 
-/** There may be hundreds of nodes. */
+/** Limits concurrency, because there may be hundreds of nodes. */
 const probedAtOnce = 20;
 
-/** The facts that a look has collected about a host, in whichever role; undefined if it was not queried. */
+/** Returns undefined if the host was not queried. */
 export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>
   hosts[name] ?? balancers[name] ?? nodes[name];
 
-/** Runs a probe on several hosts. A host that has just failed to answer is not tried again, which would cost a time-out. */
+/** Runs a probe on several hosts. Hosts that are known to be unreachable are skipped, to avoid another timeout. */
 export async function probeHosts<T extends object>(
   session: FactSource,
   world: World,

@@ -1,4 +1,4 @@
-/** Looks at all hosts for a run, and caches the facts until they are old or a step outdates them. */
+/** Collects the facts of all hosts, and caches them until they expire or a step invalidates them. */
 import { resolve } from "node:path";
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
@@ -43,26 +43,21 @@ import { type Change, type CollectFacts, type ExtraFacts, type World, memberDown
 import type { FactCollectors, FactSource } from "./fact-access.ts";
 import type { Probes } from "./probes.ts";
 
-/** Seconds for which facts are reused, unless a step outdates them. */
 const freshness = 60;
 
-/** Seconds for which a node's facts are reused: there may be hundreds, and only a step there changes them. */
+/** Facts about nodes are cached longer, because there may be hundreds and only a step on a node changes them. */
 const nodeFreshness = 600;
 
-/** Seconds for which a silent host that is acknowledged as gone or down is not tried again: a try may take 10. */
+/** An unreachable host that is acknowledged as gone or down is retried rarely, as each attempt may take 10 s. */
 const goneFreshness = 300;
 
-/** Nodes that are looked at at the same time. */
 const nodesAtOnce = 20;
 
-/**
- * The facts that a step may outdate: those of its own `host`, of the `cluster` as its API tells them, of all `members`
- * (masters and hosts of etcd, without load balancers, cluster and inventory), or everything.
- */
+/** The cached facts that a step invalidates. `members` means all masters and etcd hosts. */
 export type ChangedFacts =
   "nothing" | "host" | "cluster" | "host and cluster" | "host, cluster and balancers" | "members" | "everything";
 
-/** Where cached facts come from; `several`: they are made of others, or come from several hosts. */
+/** The origin of cached facts. `several` means that they are derived from other facts, or from several hosts. */
 interface FactsSource {
   readonly of: "member" | "balancer" | "inventory" | "cluster" | "several";
   readonly host?: string;
@@ -70,7 +65,7 @@ interface FactsSource {
 
 const ofCluster: FactsSource = { of: "cluster" };
 const ofSeveral: FactsSource = { of: "several" };
-/** Extra facts that only the cluster's API tells. */
+/** Extra facts that come only from the cluster's API. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
 /** The sources that each kind of change invalidates. Facts from `several` sources are invalidated by every change. */
@@ -93,13 +88,11 @@ export class FactCache {
   readonly #collectors: FactCollectors;
   readonly #seen = new Map<string, { at: number; seen: Promise<object>; source: FactsSource }>();
   readonly #nodesSeen = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
-  /** Hosts that are acknowledged as gone, and did not answer. */
+  /** Unreachable hosts that are acknowledged as gone or down. */
   readonly #gone = new Map<string, { at: number; facts: Unreachable }>();
-  /** What the last look read of the inventory: the next one does not parse the same texts again. */
+  /** The inventory files as last read, kept so that unchanged files are not parsed again. */
   #texts: InventoryTexts | undefined;
-  /** The last look at nodes. */
   #lookAtNodes: Promise<unknown> = Promise.resolve();
-  /** How often facts were forgotten. */
   #outdatings = 0;
 
   constructor(session: FactSource, collectors: FactCollectors) {
@@ -115,7 +108,7 @@ export class FactCache {
     return this.#session.driver.clock.now();
   }
 
-  /** Forgets the facts that a step on this host outdates. */
+  /** Removes the cached facts that a step on this host invalidates. */
   forget(changes: ChangedFacts = "everything", host = ""): void {
     if (changes === "nothing") return;
     this.#outdatings += 1;
@@ -124,9 +117,9 @@ export class FactCache {
   }
 
   /**
-   * Looks at every host of the change. Never throws for a host: one that cannot be asked is `unreachable`.
-   * @param begun hosts whose retirement began earlier. They are visited only while the cluster names them, so that a
-   * machine which is off costs no time-out; otherwise they are taken out of the change
+   * Collects the facts of every host in the change. A host that cannot be queried is reported as `unreachable`.
+   * @param begun hosts whose retirement began earlier. To avoid a timeout on a machine that is off, they are queried
+   * only while the cluster still refers to them. Otherwise they are removed from the change.
    */
   async at(
     change: Change,
@@ -142,7 +135,7 @@ export class FactCache {
       [...begun],
     ]);
     const outdatings = this.#outdatings;
-    // a step beside this look may end meanwhile: what is then made of the look's facts must not reach a later one
+    // If a parallel step finishes meanwhile, results derived from these facts are outdated and must not be cached.
     const derived = <T extends object>(name: string, make: () => Promise<T>, source?: FactsSource): Promise<T> =>
       outdatings === this.#outdatings ? this.#fresh(`${name} ${key}`, make, source) : make();
     const observed = this.#fresh(key, () => this.#observe(change, begun));
@@ -170,14 +163,13 @@ export class FactCache {
     return { world, change: withLeaving(known, leaves) };
   }
 
-  /** The cached answer if it is recent enough, else a new one. */
   #fresh<T extends object>(key: string, ask: () => Promise<T>, source = ofSeveral): Promise<T> {
     const known = this.#seen.get(key);
     if (known !== undefined && this.#now() - known.at < freshness * 1000) return known.seen as Promise<T>;
     const answer = ask();
     const entry = { at: this.#now(), seen: answer, source };
     this.#seen.set(key, entry);
-    // an answer's age counts from its arrival
+    // The age of a result is counted from its arrival.
     void answer.then(
       () => (entry.at = this.#now()),
       () => undefined,
@@ -198,24 +190,24 @@ export class FactCache {
     ]);
     const known = withObservedNames({ hosts, cluster: firstCluster }, change);
     const isNew = Object.keys(now).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
-    // its pods are listed by the name of its Node
+    // Pods are listed by Node name, so the query is repeated if a leaving host's Node has a different name.
     const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : firstCluster, known);
     return { hosts, balancers, inventory, cluster, local };
   }
 
-  /** Adds the hosts whose retirement began earlier and that the cluster still names. */
+  /** Adds the hosts whose retirement began earlier and that the cluster still refers to. */
   async #withLeft(change: Change, { hosts }: World, left: ClusterHosts): Promise<Pick<World, "hosts" | "archives">> {
     const all = Object.keys(left).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(left))) };
     return { hosts: all, archives: await this.#archives(change, all) };
   }
 
-  /** The archived certificate authorities of leaving hosts that cannot be asked. */
+  /** Reads the archived CAs of the leaving hosts that are unreachable. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
     const gone = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
     return awaitValues(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
   }
 
-  /** Looks at masters, hosts of etcd and leaving nodes. */
+  /** Collects the facts of masters, etcd hosts and leaving nodes. */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
     return awaitValues(hosts, (address, name) =>
       this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), { of: "member", host: name }),
@@ -246,8 +238,8 @@ export class FactCache {
   }
 
   /**
-   * There may be hundreds, so they are visited only when the cluster is adopted, when the control plane changes, and
-   * when a flanneld may still have to read what an earlier change wrote.
+   * There may be hundreds of nodes, so they are queried only when the cluster is adopted, when a host leaves or joins,
+   * or when a flanneld may still need a restart after an earlier change.
    */
   async #nodesFor(
     change: Change,
@@ -260,20 +252,19 @@ export class FactCache {
       !hasNoOperations(change) ||
       (!noHostEverLeft(change) && usesFlannel(await observed));
     if (!matter) return {};
-    // the search for the leaving hosts is part of the same command, and needs the names that they report
+    // The same command searches for the leaving hosts, so it needs the names that those hosts report.
     const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
     const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
     return this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness, retiring);
   }
 
-  /** Looks at nodes are queued, so that each reuses the facts of the one before. */
+  /** Queries of the nodes are queued, so that each can reuse the facts of the previous one. */
   #nodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
     const looked = this.#lookAtNodes.then(() => this.#askNodes(within, retiring));
     this.#lookAtNodes = looked;
     return looked;
   }
 
-  /** @param within seconds for which a node's facts are reused */
   async #askNodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
     const since = this.#now() - within * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
@@ -315,12 +306,12 @@ export class FactCache {
     return this.#fresh(`cluster ${hostsAsKey(change)}`, () => this.#askCluster(change), ofCluster);
   }
 
-  /** On the first master that stays and can answer. */
+  /** Tries the remaining masters in order, until one returns complete facts. */
   async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
     const staying = stayingAs(change, "master");
-    // whether the only master stays or comes back may not be judged yet
+    // It may not be decided yet whether the only master is staying or returning.
     const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
       last = await this.#probes.cluster(this.#session.host(name, address), leaving, change);

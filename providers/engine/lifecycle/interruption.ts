@@ -1,8 +1,7 @@
-/** Ctrl-C: the engine asks its providers to cancel and waits for the current resource, which ends after its step. */
+/** Handles Ctrl-C. Pulumi sends its providers a cancel request, and the current resource stops after its step. */
 import { onCancelRequest } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
 
-/** The step in hand was finished, and no other is begun. */
 export class Interrupted extends Error {
   override readonly name = "Interrupted";
 }
@@ -13,8 +12,8 @@ export class Interruption {
   readonly #stopped: () => void;
 
   /**
-   * @param heard called once, when the engine wants the run to end: after Ctrl-C, and when all is done
-   * @param stopped called when the interruption keeps a step from beginning
+   * @param onCancel called once when Pulumi cancels, which it does after Ctrl-C and also at the end of a run
+   * @param onStop called when the interruption prevents a step from starting
    */
   constructor(heard: () => void, stopped: () => void) {
     this.#stopped = stopped;
@@ -26,7 +25,7 @@ export class Interruption {
     });
   }
 
-  /** Asked before each step. @throws Interrupted when no further step may begin */
+  /** Called before each step. @throws Interrupted if the run was cancelled */
   require(): void {
     if (!this.#isAsked) return;
     this.#stopped();

@@ -1,7 +1,7 @@
 /**
- * The life that all resources share: check plans and shows, diff compares, create and update look → plan → apply →
- * prove, delete forgets. A failed update leaves `pending` steps in the state, and `diff` answers "changed" while there
- * are any. `read` adds the drift to them, unless a plan follows that finds it with its own query.
+ * The lifecycle of all resources. `check` makes and shows the plan. `create` and `update` collect facts, plan, apply
+ * and verify. A failed update stores `pending` steps, and `diff` reports a change while there are any. `read` adds the
+ * drift to them, unless a plan follows that finds the drift itself. `delete` only removes the resource from the state.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
@@ -62,16 +62,15 @@ import { ledgerForResource, ledgerWithoutDecision, storedLedger, unseenOperation
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
 
-/** Seconds that Preflight and the summary wait for what may pass by itself. */
+/** How long Preflight and the summary wait for a temporary problem to clear. */
 const secondsToPass = 60;
 
-/** A refresh has no use for these facts. */
 const onlyForPlans: readonly ExtraFacts[] = ["ansible", "sdn"];
 
 export class Lifecycle {
   readonly #kind: ResourceKind;
   readonly #session: () => Session;
-  /** `2/3 ` while its second step is under way. */
+  /** The progress prefix of the running step, such as `2/3 `. */
   #inHand = "";
   constructor(kind: ResourceKind, session: () => Session) {
     this.#kind = kind;
@@ -86,7 +85,6 @@ export class Lifecycle {
     return resourceLabel(this.#kind, inputs);
   }
 
-  /** Shows what the resource is doing. */
   #now(inputs: Inputs, text: string): void {
     this.#pages.log.now(urnOf(inputs), this.#label(inputs), text);
   }
@@ -103,7 +101,7 @@ export class Lifecycle {
     return this.#kind.type === chain.kinds(settings).at(-1)?.type;
   }
 
-  /** Plans and shows; what is refused is a failure of the check. Nothing is touched. */
+  /** Makes and shows the plan without changing anything. A refusal is returned as a check failure. */
   async check(olds: Inputs, { preview, ...news }: Inputs): Promise<pulumi.dynamic.CheckResult> {
     const kind = this.#kind;
     const wrong = Object.entries(asStringMap(news[kind.list])).filter(([, value]) => typeof value !== "string");
@@ -135,8 +133,8 @@ export class Lifecycle {
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
-      // The inputs are the same, but steps are due: there is drift, or a later resource has undone this one's work, as a
-      // blocked drain does when it puts server lines back.
+      // Steps can be due although the inputs are unchanged: after drift, or after a later resource has undone this
+      // one's work. For example, a blocked drain restores the server lines.
       const isUnchanged = kind.always !== true && !this.#isDue(olds, inputs);
       const repairs =
         isUnchanged && (this.#pages.log.command.plansDrift || !hasNoOperations(changeToPlan(kind, change)));
@@ -158,14 +156,14 @@ export class Lifecycle {
     }
   }
 
-  /** Controllers, endpoints and health checks lag behind an API's restart, so a new fault gets some time to pass. */
+  /** Controllers, endpoints and health checks lag behind an API restart, so new faults get some time to clear. */
   async #showEnd(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
     if (!this.#pages.hasEnd) return;
     const session = this.#session();
     const { clock } = session.driver;
     const end = clock.now() + secondsToPass * 1000;
     for (;;) {
-      // a step on one master may have stopped the controllers of another
+      // A step on one master may have stopped the controllers of another.
       session.forget();
       const { world, change } = await session.look(wanted, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
@@ -178,7 +176,7 @@ export class Lifecycle {
     }
   }
 
-  /** Preflight decides; every other resource follows its decision. */
+  /** Preflight decides the operations, and every other resource follows its decision. */
   async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
@@ -192,7 +190,7 @@ export class Lifecycle {
     return ledgerForResource({ kind, decision, removals, isLast: this.#isLast }, olds);
   }
 
-  /** The ledger as an input, with what the hosts have shown. Preflight hands its own to the later resources. */
+  /** Returns the ledger as an input, with the observed facts added. Preflight shares it with later resources. */
   #stored(checked: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
     const { decision } = session.learnt;
@@ -204,7 +202,7 @@ export class Lifecycle {
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
     const { chain, settings, learnt } = this.#session();
-    // only Preflight stores the identities
+    // Only Preflight stores the identities.
     const identified = withField(ledger, "identity", { ...learnt.known, ...fieldOf(ledger, "identity") });
     return changeOf(identified, chain.basis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
@@ -213,7 +211,7 @@ export class Lifecycle {
     return this.#kind.plan(world, changeToPlan(this.#kind, change), inputs);
   }
 
-  /** Looks at the hosts; another machine at a leaving host's address counts as unreachable. */
+  /** If another machine has a leaving host's address, that host counts as unreachable. */
   async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
     const { world, change } = await session.look(wanted, undefined, [...(this.#kind.extraFacts ?? []), ...more]);
@@ -221,7 +219,7 @@ export class Lifecycle {
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }
 
-  /** Looks and judges; waits a while for refusals that may pass, such as an API that a killed run was restarting. */
+  /** Collects facts and runs the checks. Retries for a while if all refusals are temporary. */
   async #judged(
     ask: () => Ledger | Promise<Ledger>,
     olds: Inputs,
@@ -252,13 +250,13 @@ export class Lifecycle {
     if (kind.checkChange === undefined) return nothing;
     const decision = this.#session().learnt.decision ?? noDecision;
     const { refusals, over, remarks } = decision;
-    // any other refusal would be about the wrong host
+    // The checks are skipped, because their refusals could be about the wrong host.
     if (refusals.length > 0) return { ...nothing, refusals };
     const judged = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
     return mergeCheckResults([remarks, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
   }
 
-  /** Would an update follow from the inputs alone? `differs` adds the pending steps. */
+  /** Checks whether the inputs alone require an update. `differs` also considers pending steps. */
   #isDue(olds: Inputs, news: Inputs): boolean {
     return !(this.#kind.list in olds) || this.#changed(olds, news);
   }
@@ -273,7 +271,7 @@ export class Lifecycle {
     return unseenOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
-  /** The hosts of the last update, and masters that are retired before this resource has seen them arrive. */
+  /** Returns the hosts of the last update, plus retiring masters that this resource has never had as inputs. */
   #hostsBefore(olds: Inputs, news: Inputs): HostAddresses | undefined {
     const { list } = this.#kind;
     if (!(list in olds)) return undefined;
@@ -286,21 +284,18 @@ export class Lifecycle {
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = asStringList(olds["pending"]);
     const [before, now] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
-    // what a reversed operation has left undone will never be done
+    // The pending steps of a reversed operation will never be run.
     const isReversed = openReturnsIn(now).length > 0 || hasReplacedOperation(before, now);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
     this.#showNotes(asStringList(olds["notes"]), now);
     return this.#changed(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
   }
 
-  /**
-   * In place of a refresh, shows the drift that no update repairs, and compares the outputs with the hosts. The facts
-   * are those of the check.
-   */
+  /** Replaces a refresh: with the facts of `check`, shows drift that no update repairs and compares the outputs. */
   async hasOutdatedOutputs(olds: Outputs, news: Inputs): Promise<boolean> {
     const kind = this.#kind;
     if (!this.#pages.log.command.plansDrift || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
-    // the engine also calls diff during the refresh, before any check
+    // Pulumi also calls diff during the refresh, before any check.
     if (!this.#session().learnt.checked.includes(this.#label(news))) return false;
     const isUpdated = this.differs(olds, news);
     if (isUpdated && !this.#pages.previews) return false;
@@ -317,22 +312,22 @@ export class Lifecycle {
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
   }
 
-  /** What an empty machine has lost comes back with its return. */
+  /** Notes about a returning master are hidden, because the return restores what its machine has lost. */
   #showNotes(notes: readonly string[], ledger: Ledger): void {
     const back = openReturnsIn(ledger);
     for (const note of notes) if (!back.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
   }
 
-  /** look → plan → apply → prove. What is already so is not done again. */
+  /** Collects facts, plans, applies and verifies. Work that is already done is not repeated. */
   async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    // the inputs leave out an empty ledger
+    // An empty ledger is omitted from the inputs.
     const isDecided = "ledger" in news || session.learnt.decision !== undefined;
     const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
     const wanted = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
-    // by the state: a killed run may have ended the return before this resource had its turn
+    // Finished returns count too, because a killed run may have finished one before this resource was updated.
     const back = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
     const record = filterKeys(earlier, (name) => !back.includes(name));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
@@ -419,7 +414,7 @@ export class Lifecycle {
         progress.begun.size === 0 || error instanceof Interrupted ? "" : await clusterAfterFailure(session, wanted);
       const manual = error instanceof Refusal ? `\n\n${manualLineOf(error)}` : "";
       const message = `${messageOf(error)}${stepsInHand(left, progress.begun)}${now}${manual}`;
-      // a node's operation may be done before these resources have had their turn, and any operation before the report
+      // The report, and resources that retire nodes, must run again even if the operation is done by the next run.
       const isNodeMissed =
         kind.retiresNodes === "until done" && this.#unseen(olds, news).some(({ role }) => role === "node");
       const keepsInputs = this.#isLast || isNodeMissed;
@@ -429,7 +424,7 @@ export class Lifecycle {
     }
   }
 
-  /** After an error the outputs keep their last values: a bug here is reported, and must not stop a retirement. */
+  /** After an error, the outputs keep their last values. A bug here is reported, but must not stop a retirement. */
   async #facts(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
       return { ...this.#kind.liveOutputs?.(world, change, inputs, before) };
@@ -445,7 +440,7 @@ export class Lifecycle {
     );
   }
 
-  /** Looks; never throws. What cannot be asked keeps its last known value and says so. */
+  /** Refreshes the outputs and never throws. If a host is unreachable, it is listed and the last values are kept. */
   async read(props: Outputs): Promise<Outputs> {
     try {
       const kind = this.#kind;
@@ -457,7 +452,7 @@ export class Lifecycle {
         pending: [...new Set([...asStringList(props["pending"]), ...lost, ...undone])],
       });
       if (this.#pages.log.command.plansDrift) return withPending([]);
-      // who left is remembered, and nothing is planned for it
+      // Retired hosts stay in the ledger, but nothing is planned for them.
       const wanted = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
       const asks =
         kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
@@ -480,14 +475,14 @@ export class Lifecycle {
         unreachable,
       };
     } catch (error) {
-      // the report itself fails if there is no session
+      // Reporting the bug fails too if there is no session.
       if (!(error instanceof Refusal)) await this.#tellFault(props, error).catch(() => undefined);
       return { ...props, unreachable: [messageOf(error)] };
     }
   }
 }
 
-/** An operation that may start something must not stay open after the run that finishes it. */
+/** An operation that may start services must not stay open after the run that finishes it. */
 const hasUnrecordedEnd = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
     ({ operation }) => operation.state === "open" && operation.direction === "in" && !forbidsStarts(operation),
@@ -508,7 +503,7 @@ function hasReplacedOperation(before: Ledger, now: Ledger): boolean {
   return listOperations(before).some(({ operation }) => operation.state === "open" && !ids.has(operation.id));
 }
 
-/** Later files are looked for only when one is lost: each look hashes them all. */
+/** Newer backups are searched for only if a file is lost, because each search hashes all of them. */
 async function keptFilesOf(
   kind: ResourceKind,
   outputs: Outputs,

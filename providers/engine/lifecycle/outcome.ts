@@ -1,4 +1,4 @@
-/** What the state keeps of a resource's update, whether it succeeded or failed. */
+/** Builds the state that is stored after a resource's update, whether it succeeded or failed. */
 import { filterKeys, groupBy, sumOf } from "../../formats/collections.ts";
 import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -11,19 +11,19 @@ import type { Change } from "../model/world.ts";
 import { editsOfStep, stepLabel } from "../pages/steps.ts";
 import type { ResourceKind, StepRecord } from "./resource-definition.ts";
 
-/** Up to so many hosts, commands are counted for each. */
+/** With more hosts than this, only the total number of commands is shown. */
 const mostNamed = 20;
 
-/** Inputs that `check` adds about its plan and the hosts, in this release or an earlier one. */
+/** The inputs that `check` adds, in this release or an earlier one. */
 export const checkedKeys: readonly string[] = ["ledger", "due", "files", ...olderKeys];
 
-/** Outputs that every update writes anew. */
+/** Outputs that every update overwrites. */
 const renewedKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
 
-/** For each host that left: when, and the steps that were done. */
+/** The time and the completed steps of each host's retirement. */
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
-/** The new inputs and the last known facts; inputs that are no longer declared are dropped. */
+/** Merges the new inputs into the last outputs. Inputs that are no longer declared are dropped. */
 export const keptOutputs = (
   { updateOn = [] }: Pick<ResourceKind, "updateOn">,
   news: Inputs,
@@ -33,7 +33,7 @@ export const keptOutputs = (
   ...news,
 });
 
-/** How many commands the hosts of these steps were sent since `before`. */
+/** Describes how many commands were sent to the hosts of these steps since `before`. */
 export function commandsSent(
   steps: readonly Step[],
   before: ReadonlyMap<string, number>,
@@ -49,7 +49,7 @@ export function commandsSent(
   return `commands: ${each}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
-/** The leaving hosts that a step is done for: one that is about a leaving node is for that node alone. */
+/** Returns the leaving hosts to whose retirement a step belongs. A step about a node belongs only to that node. */
 export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
   const about = "node" in step && typeof step.node === "string" ? step.node : step.host;
   if (kind.retiresNodes === undefined) return retiringHosts(change);
@@ -58,7 +58,6 @@ export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): 
   return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];
 }
 
-/** Writes a step down for every host that leaves by this run. */
 export function addToRetirements(
   record: RetirementSteps,
   { type }: ResourceKind,
@@ -75,27 +74,26 @@ export function addToRetirements(
     });
 }
 
-/** How far it came. */
 interface StoppedRun {
   readonly news: Inputs;
   readonly olds: Outputs;
   readonly left: readonly Step[];
   readonly records: readonly StepRecord[];
   readonly record: object;
-  /** The next check has to find that this resource has not had its turn yet. */
+  /** True if the old inputs must be kept, so that the next check finds this resource's work still undone. */
   readonly keepsInputs: boolean;
 }
 
-/** The error for the engine. It keeps the old lists and the undone steps in the state for the next run's diff. */
+/** Builds the error for Pulumi. It stores the old host list and the unfinished steps for the next run's diff. */
 export function failureForEngine(
   kind: ResourceKind,
   text: string,
   { news, olds, left, records, record, keepsInputs }: StoppedRun,
 ): Error {
   const message = escapeControls(text, true);
-  // a failed create leaves no resource behind: nothing is remembered, and the next run creates it again
+  // A failed create stores no resource, so the next run creates it again.
   if (!(kind.list in olds)) return new Error(message);
-  // with properties, the engine would store the new inputs
+  // If the error had properties, Pulumi would store the new inputs.
   if (keepsInputs) return new Error(message);
   const properties = {
     ...keptOutputs(kind, news, olds),
@@ -108,7 +106,7 @@ export function failureForEngine(
   return Object.assign(new Error(message), { id: kind.type.toLowerCase(), properties, reasons: [message] });
 }
 
-/** In which step it was, and how long that had taken. */
+/** Describes the steps that were running at the time of a failure, and for how long. */
 export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
   const at = left.flatMap((step) => {
     const since = begun.get(step);
@@ -119,7 +117,7 @@ export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, numb
   return at.length === 0 ? "" : `\nin this step: ${at.join("; ")}`;
 }
 
-/** The hosts that were left behind, each with one line that says why. */
+/** Returns the hosts that were left for the next run, each with a one-line reason. */
 export function hostsLeftBehind(
   unanswered: readonly (readonly [string, string])[],
   undone: readonly Step[],
@@ -132,14 +130,14 @@ export function hostsLeftBehind(
 
 const firstLineOfReason = (text: string): string => escapeControls(withoutQuotedOutput(text).replace(/\n[^]*/, ""));
 
-/** What the next run has to do on hosts that were left behind. */
+/** Lists the steps that the next run must do on the hosts that this run skipped. */
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {
   const known = steps.filter(({ host }) => host in left);
   const unknown = Object.keys(left).filter((name) => !known.some(({ host }) => host === name));
   return [...new Set(known.map(stepLabel)), ...unknown.map((host) => `${host}: ask what is left to do`)];
 }
 
-/** The hash of each file that these steps edit; of one that is edited twice, both. */
+/** Returns the hash of each file before its edit. A file that is edited twice has both hashes. */
 export function plannedFileHashes(steps: readonly Step[]): Record<string, string> {
   const edits = steps.flatMap((step) => editsOfStep(step).map(({ before }) => ({ host: step.host, ...before })));
   const byFile = groupBy(edits, ({ host, path }) => `${host}:${path}`);

@@ -1,4 +1,4 @@
-/** Every fact that a run collects, as one interface. The `Driver` of a session implements it. */
+/** The interface through which a run collects every fact. A session's `Driver` implements it. */
 import type { CapacityFacts } from "../../cluster/api/capacity-facts.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
@@ -29,61 +29,57 @@ import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
 import type { KnownHosts, ReturningMaster } from "../model/change-hosts.ts";
 import type { LocalFacts } from "../model/world.ts";
 
-/** What a probe may use of the session. */
+/** The part of the session that a probe may use. */
 export interface ProbeContext {
   readonly settings: Settings;
-  /** The folder of the off-host copies. */
+  /** The local backup folder. */
   readonly archive: string;
   host(name: string, address: string): RemoteHost;
   encryption(): Promise<unknown>;
   once<T>(name: string, work: () => Promise<T>): Promise<T>;
 }
 
-/** Facts about one host. A probe changes nothing, and reports a host that does not answer instead of throwing. */
+/** A probe changes nothing. It reports an unreachable host instead of throwing. */
 export interface HostProbes {
-  /** A master, an etcd host, or a node that is being retired. */
+  /** Probes a master, an etcd host, or a node that is being retired. */
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
-  /** `node` and `hostLeftovers` in one command. */
+  /** Combines `node` and `hostLeftovers` in one command. */
   searchedNode(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<SearchedNode | Unreachable>;
-  /** @param api set if `probe.api` is neither the configured endpoint nor the usual one */
+  /** @param api set if `probe.api` is neither the configured endpoint nor the default one */
   balancer(host: RemoteHost, probe: BalancerProbe, api?: string): Promise<BalancerFacts | Unreachable>;
-  /** The newest copy that an earlier run kept of each of these files on a load balancer. */
+  /** Reads the newest copy that an earlier run kept of each of these files. */
   keptBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]>;
-  /** The copies that earlier runs kept of these files. @param pattern only copies that match it are read */
+  /** Reads the copies that earlier runs kept of these files, if they match `pattern`. */
   keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
-  /** Files that still refer to the hosts being retired. */
+  /** Finds the files that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
   machine(host: RemoteHost): Promise<MachineAnswer>;
-  /** The credentials on a retired host. */
   credentials(host: RemoteHost, table: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
-  /** Credentials that a retired master lacks, and the archive that has them. */
+  /** Finds the credentials that a retired master lacks, and the archive that has them. */
   missingCredentials(
     context: ProbeContext,
     name: string,
     master: ReturningMaster,
   ): Promise<ArchivedCredentials | Unknown | undefined>;
-  /** The archive for an empty machine, and the facts that the machine has once it is restored. */
+  /** Finds the archive for an empty machine, and computes the facts that it will have after the restore. */
   newMachine(
     context: ProbeContext,
     host: RemoteHost,
     facts: MasterFacts,
     peers: readonly RemoteHost[],
   ): Promise<MachineSeen>;
-  /** What a master is compared with its peers by. */
+  /** Collects the properties by which a master is compared with the other masters. */
   profile(context: ProbeContext, host: RemoteHost, query: ProfileQuery): Promise<ProfileFacts | Unknown>;
-  /** @param more files to read besides the usual ones */
   hostCertificates(host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown>;
 }
 
-/** Facts about the cluster, queried through one host. */
 export interface ClusterProbes {
-  /** @param nodes hosts whose pods are listed */
+  /** @param nodes the hosts whose pods are listed */
   cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
-  /** @param jobs also lists the unfinished Jobs */
   budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<PdbFacts | Unknown>;
-  /** @param room without it, the volumes are listed on their own */
+  /** @param capacity if undefined, the volumes are listed by a separate query */
   storage(host: RemoteHost, room: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
@@ -91,41 +87,37 @@ export interface ClusterProbes {
   pendingRequests(host: RemoteHost): Promise<PendingRequests | Unknown>;
   capacity(host: RemoteHost): Promise<CapacityFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
-  /** Objects that still refer to the hosts being retired. */
+  /** Finds the cluster objects that still refer to the hosts being retired. */
   clusterLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<ClusterLeftovers | Unreachable>;
 }
 
-/** The names of Nodes, where they differ from the declared ones. */
+/** Supplies the names of Nodes that differ from the declared names. */
 export type NodeNames = KnownHosts;
 
 export interface InventoryProbes {
-  /**
-   * @param pattern is searched for in the vars files
-   * @param earlier texts that need not be parsed again if they are unchanged
-   */
+  /** Searches the vars files for `pattern` too. Files that are unchanged from `earlier` are not parsed again. */
   inventory(
     machine: ScriptRunner,
     path: string,
     pattern: string,
     earlier?: InventoryTexts,
   ): Promise<InventoryFacts | Unreachable>;
-  /** Adds the copies that earlier runs kept. */
+  /** Adds the copies of the inventory that earlier runs kept. */
   inventoryCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts>;
-  /** Adds the state of a local inventory in git. */
   git(facts: InventoryFacts): Promise<InventoryFacts>;
-  /** Whether `ansible-inventory` agrees with a planned edit. @throws RemoteError if the machine does not answer */
+  /** Checks a planned edit with `ansible-inventory`. @throws RemoteError if the machine is unreachable */
   ansible(machine: ScriptRunner, check: AnsibleCheck): Promise<AnsibleAnswer>;
 }
 
 /** Facts about the machine that runs pulumi, and about the backups on it. */
 export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
-  /** A host's verified archives that hold a CA, the newest first. */
+  /** Finds a host's verified archives that contain a CA, newest first. */
   archivedAuthorities(folder: string, host: string): Promise<ArchivedCa[]>;
-  /** Whether the transcript in this folder shows that the last `up` did not reach its end. */
+  /** Reads the transcript in this folder to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: StoredFile): Promise<ArchiveState>;
-  /** The record itself if its file is intact; otherwise a later backup of the same host, if there is one. */
+  /** Returns `record` if its file is intact, and otherwise a later backup of the same host if there is one. */
   orLaterBackup(record: StoredFile, kind: "master" | "etcd-config"): Promise<StoredFile>;
   orLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
 }
@@ -142,11 +134,10 @@ export interface Clock {
   sleep(seconds: number): Promise<void>;
 }
 
-/** A backup on this machine. Size and hash are of the plain bytes; `stored` has those of an encrypted file. */
+/** A local backup. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
 export interface StoredFile {
-  /** On this machine. */
+  /** The local path of the file. */
   archive: string;
-  /** Hexadecimal. */
   sha256: string;
   bytes: number;
   stored?: { sha256: string; bytes: number };

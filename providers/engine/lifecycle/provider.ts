@@ -1,6 +1,6 @@
 /**
- * A resource as the engine's provider. Bookkeeping is stored under names that begin with `__`, which the engine leaves
- * out of its diffs; the rest of the program, and states of the first releases, have the plain names.
+ * Wraps a resource as a Pulumi provider. Internal properties are stored with the prefix `__`, which hides them from
+ * Pulumi's diffs. The rest of the program, and the states of the first releases, use the names without the prefix.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { settingsFrom } from "../../formats/settings.ts";
@@ -11,12 +11,10 @@ import { checkedKeys } from "./outcome.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { type Chain, type Driver, Session } from "./session.ts";
 
-/** Pulumi's own. */
 const engineProperties = ["__provider", "__defaults"];
 
 export type Properties = Record<string, unknown>;
 
-/** Takes the `__` off the names. */
 export function unhideProperties(properties: Properties): Properties {
   const entries = Object.entries(properties);
   const isHidden = (key: string): boolean => key.startsWith("__") && !engineProperties.includes(key);
@@ -26,7 +24,7 @@ export function unhideProperties(properties: Properties): Properties {
   ]);
 }
 
-/** A host's text must not look like a colour tag in the outputs: the engine crashes on an unknown tag. */
+/** Text from a host must not look like a Pulumi colour tag, because the engine crashes on an unknown tag. */
 function withoutTags<T>(value: T): T {
   if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
   if (Array.isArray(value)) return value.map(withoutTags) as T;
@@ -35,13 +33,11 @@ function withoutTags<T>(value: T): T {
     : value;
 }
 
-/** @param hidden names that no diff shows */
 export const hideProperties = (properties: Properties, hidden: readonly string[]): Properties =>
   Object.fromEntries(
     Object.entries(properties).map(([key, value]) => [hidden.includes(key) ? `__${key}` : key, value]),
   );
 
-/** The provider of one kind; `session` is the same for all of a process. */
 export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {
   const provider = new Lifecycle(kind, session);
   const outputs = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
@@ -54,11 +50,11 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     );
   const carriedOut = (news: Inputs, olds: Outputs): Promise<Outputs> =>
     provider.carryOut(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
-      // what is kept after a failure
+      // These properties are stored in the state after a failure.
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
     });
-  // hiding a property that an earlier release stored in plain would show it as deleted in the diff
+  // Hiding a property that an earlier release stored without the prefix would show it as deleted in the diff.
   const asBefore = (properties: Outputs, before: Outputs): Outputs =>
     hideProperties(
       properties,
@@ -88,19 +84,19 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       props: asBefore(await provider.read(unhideProperties(props)), props),
     }),
     update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await carriedOut(news, olds) }),
-    // forgets, and harms nothing: the engine runs deletes last, and a destroy must leave the cluster as it is
+    // Changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.
     delete: () => Promise.resolve(),
   } satisfies pulumi.dynamic.ResourceProvider;
 }
 
-/** One provider for each type. They share the one session of this process. */
+/** Creates one provider for each type. All of them share one session. */
 export function createProviders(
   kinds: readonly ResourceKind[],
   chain: Chain,
   driver: Driver,
 ): Readonly<Record<string, pulumi.dynamic.ResourceProvider>> {
   let session: Session | undefined;
-  // Settings and keys come from the stack's configuration, here and only here: never through inputs.
+  // Settings and keys are read from the stack's configuration only here, and are never passed as inputs.
   const configure = ({ config }: pulumi.dynamic.ConfigureRequest): Promise<void> => {
     session ??= new Session(
       chain,
@@ -122,11 +118,10 @@ interface Checked {
   readonly failures?: pulumi.dynamic.CheckFailure[];
 }
 
-/** The list of masters is shown once, by Preflight; the other resources hide their inputs. */
+/** Only Preflight shows the list of masters in its diff. The other resources hide their inputs. */
 const hiddenKeys = (kind: ResourceKind): readonly string[] => [
   ...rememberedKeys,
   ...(kind.checkChange === undefined ? [kind.list, ...(kind.updateOn ?? [])] : []),
 ];
 
-/** Inputs that `check` adds, and the resource's own URN. */
 const rememberedKeys = [...checkedKeys, "lines", "notes", "urn"];

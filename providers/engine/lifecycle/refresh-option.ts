@@ -1,4 +1,4 @@
-/** Whether the engine refreshes the state before it plans. It does not tell a provider, so this follows its rules. */
+/** Detects whether Pulumi refreshes before it plans. Providers are not informed, so this repeats Pulumi's rules. */
 import { parse } from "yaml";
 import { z } from "zod";
 
@@ -16,9 +16,8 @@ function alwaysRefreshes(projectFile: string): boolean {
 const strictOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
 
 /**
- * In doubt the answer is false: the refresh then queries the hosts itself, which only takes longer.
- * @param words the arguments of `pulumi`
- * @param projectFile the text of Pulumi.yaml
+ * Takes the arguments of `pulumi` and the text of Pulumi.yaml. Returns false if in doubt, because the refresh then
+ * queries the hosts itself, which only takes longer.
  */
 export function isRefreshedPlan(
   words: readonly string[],

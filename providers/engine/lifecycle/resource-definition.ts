@@ -1,4 +1,4 @@
-/** What the lifecycle has to know about a resource. */
+/** The interfaces that a resource implements for the lifecycle. */
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
@@ -13,73 +13,67 @@ import type { DeclaredKind } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
 
-/** The result of a step that is kept among the outputs, such as the record of a backup. */
+/** The result of a step that is stored in the outputs, such as the record of a backup. */
 export interface StepRecord {
   readonly step: Step;
   readonly record: object;
 }
 
-/**
- * What every resource defines.
- * @typeParam I its inputs in addition to the list of masters
- * @typeParam O its outputs; an older state may lack any of them
- */
+/** `I` is the inputs other than the list of masters. `O` is the outputs, any of which an older state may lack. */
 export interface ResourceDefinition<I = object, O = object> extends DeclaredKind<I> {
-  /** The inputs, besides `list`, whose change is an update. */
+  /** The inputs, in addition to `list`, that cause an update when they change. */
   readonly updateOn?: readonly string[];
-  /** The outputs, besides the inputs and `record`. */
+  /** The names of the outputs, in addition to the inputs and `record`. */
   readonly outputs?: readonly string[];
-  /** The resource takes part in a node's retirement: only while the Node exists, or until it has done so once. */
+  /** Set if the resource takes part in retiring a node: while the Node exists, or until it has run once. */
   readonly retiresNodes?: "while the Node is there" | "until done";
-  /** The extra facts that the resource needs. */
   readonly extraFacts?: readonly ExtraFacts[];
-  /** Returns the steps that are still due. It is pure. */
+  /** Returns the steps that are still due. It must be a pure function. */
   plan(world: World, change: Change, inputs: I): Step[];
-  /** The plan does not follow from the facts. It is carried out at every create and update, as a fresh backup is. */
+  /** True if the steps run at every create and update, whatever the facts are. A backup is an example. */
   readonly always?: boolean;
   /** Summarizes the steps for the resource's line in the plan. */
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
-  /** The actions for the resource's own kinds of steps. Its plan may use those of others too. */
+  /** The actions for the kinds of steps that this resource declares. Its plan may use other kinds too. */
   readonly actions?: Partial<StepActions>;
   /** The plans that remove leaving hosts. Preflight tries them, and a host is retired once all are empty. */
   removals?(settings: Settings): readonly Omit<RemovalPlan, "type">[];
-  /** The outputs that follow from the facts. One that is left out keeps its last value. */
+  /** Computes outputs from the facts. An omitted output keeps its last value. */
   liveOutputs?(world: World, change: Change, inputs: I, before: Partial<O>): Partial<O>;
-  /** These outputs are the stack's too, so an idle `up` renews them. After a return, MasterReturn has the earlier ones. */
+  /** Whether an `up` without changes refreshes these stack outputs. After a return, MasterReturn supplies them. */
   readonly renewsOutputs?: "always" | "until a return";
-  /** The outputs that follow from the steps' records. @param back masters that are no longer retired */
+  /** Computes outputs from the steps' records. @param returned masters that are no longer retired */
   remember?(records: readonly StepRecord[], before: Partial<O>, back?: readonly string[]): Partial<O>;
-  /** Drift that `read` reports and no update repairs. */
+  /** Describes drift that `read` reports and no update repairs. */
   notes?(world: World, change: Change, stored: I & Partial<O>): string[];
 }
 
 /** Preflight decides the operations of a run for all resources. */
 export interface DecidesRun<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
-  /** Checks whether the operations are allowed. */
   checkChange(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): PreflightResult;
-  /** Adds the identities, egress IPs and dependents that an accepted change has seen to the ledger. */
+  /** Adds the observed identities, egress IPs and dependents to the ledger, once the change is accepted. */
   recordObserved(world: World, change: Change, decision: Decision): Ledger;
 }
 
 /** The outputs of the two backup resources refer to files on this machine. */
 export interface KeepsFiles<O = object> {
-  /** One line for each of these files that is missing or altered. */
+  /** Returns one message for each file that is missing or altered. */
   lost(outputs: Partial<O>, probes: LocalProbes): Promise<string[]>;
-  /** The outputs with later files in place of the lost ones. */
+  /** Returns the outputs with newer files in place of the lost ones. */
   superseded(outputs: Partial<O>, probes: LocalProbes): Promise<Partial<O>>;
 }
 
 /** LoadBalancerPool stores facts among its inputs, because it needs them once the hosts no longer show them. */
 export interface StoresFacts<I = object> {
   storedFacts(world: World, change: Change, news: I, olds: Partial<I>): Partial<I>;
-  /** What later resources of the run have to know about these inputs. */
+  /** Returns the facts from these inputs that later resources of the run need. */
   sharedFacts(inputs: I, learnt: SharedFacts): Partial<SharedFacts>;
 }
 
-/** FlannelNetwork works on all nodes. */
+/** Implemented by FlannelNetwork, which works on all nodes. */
 export interface VisitsNodes<I = object> {
-  /** Refusals that only follow from this resource's own state. */
+  /** Returns the refusals that depend only on this resource's own state. */
   refuses(change: Change, olds: Partial<I>, learnt: SharedFacts): Refusal[];
   /** The nodes that could not be queried and are left for the next run, with the reason. */
   unreachableHosts(world: World): Readonly<Record<string, string>>;

@@ -1,7 +1,4 @@
-/**
- * A resource's copy of the ledger. The operations in it are those that the resource has had its turn for, and the open
- * ones are those that it works on in this run.
- */
+/** A resource's copy of the ledger has the operations that it has processed. It works on the open ones in this run. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withoutOpenOperations, withRetirements } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
@@ -13,20 +10,20 @@ import type { ResourceKind } from "./resource-definition.ts";
 
 type Kind = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
 
-/** @throws Refusal */
+/** @throws Refusal if the stored ledger is invalid */
 export const storedLedger = ({ list }: Pick<Kind, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
     masters: addressesOfInput(properties[list]),
     etcdHosts: addressesOfInput(properties["etcdHosts"]),
   });
 
-/** The operations of this ledger that concern the resource, and that it has not had its turn for. */
+/** Returns the operations in this ledger that concern the resource, and that it has not processed yet. */
 export function unseenOperations(kind: Kind, ledger: Ledger, olds: Inputs): ListedOperation[] {
   if (!(kind.list in olds)) return [];
   const seen = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
   return listOperations(ledger).filter(({ name, role, operation }) => {
     if (seen.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
-    // before the ledger, a resource did not store the retirements that were older than itself
+    // Before the ledger existed, a resource did not store retirements that happened before it was created.
     const isOldRetirement = operation.inherited === true && role === "master" && operation.direction === "out";
     return !isOldRetirement || name in addressesOfInput(olds[kind.list]);
   });
@@ -36,7 +33,6 @@ interface Turn {
   readonly kind: Kind;
   readonly decision: Decision;
   readonly removals: readonly RemovalPlan[];
-  /** The resource is the last of the chain. */
   readonly isLast: boolean;
 }
 
@@ -44,9 +40,9 @@ function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, 
   const { kind, decision, removals, isLast } = turn;
   const { state, direction } = operation;
   if (state === "superseded") return false;
-  // a run may be killed after it has recorded the end, and before the engine has stored the report
+  // A run may be killed after it has recorded the operation as finished, but before Pulumi has stored the report.
   if (state === "ended") return isLast && isUnseen && direction === "out";
-  // a rejoin that was interrupted after its last edit still has to be verified, and its end recorded
+  // A rejoin that was interrupted after its last edit must still be verified and recorded as finished.
   const isUnverified = isLast && isUnseen && role === "etcd" && state === "done" && operation.inherited !== true;
   if (direction === "in") return state === "open" || isUnverified;
   if (role === "node") return decision.presentNodes.includes(name) || (isUnseen && kind.retiresNodes === "until done");
@@ -54,11 +50,11 @@ function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, 
   const footholds = decision.named[name];
   const foothold = removals.find(({ type }) => type === kind.type)?.foothold;
   if (foothold !== undefined) return state === "open" && (footholds?.includes(foothold) ?? true);
-  // a master that the cluster no longer knows is only removed from files: its backup and its report are not repeated
+  // A master that has left the cluster is only removed from files. Its backup and report are not repeated.
   return isUnseen || (state === "open" && (kind.always !== true || footholds === undefined));
 }
 
-/** Preflight's ledger without identities and declared nodes, with those operations open that this resource works on. */
+/** Copies Preflight's ledger without identities and declared nodes, and opens this resource's operations. */
 export function ledgerForResource(turn: Turn, olds: Inputs): Ledger {
   const { ledger } = turn.decision;
   const unseen = new Set(unseenOperations(turn.kind, ledger, olds).map(({ operation }) => operation.id));
@@ -71,7 +67,7 @@ export function ledgerForResource(turn: Turn, olds: Inputs): Ledger {
   });
 }
 
-/** For a run that leaves out Preflight: only the resource's own list shows who is to leave. */
+/** If a run skips Preflight, only the resource's own list of masters shows which hosts are leaving. */
 export const ledgerWithoutDecision = (kind: Kind, olds: Inputs, news: Inputs): Ledger =>
   withRetirements(
     withField(withoutOpenOperations(storedLedger(kind, olds)), "lines", {}),

@@ -1,4 +1,4 @@
-/** Collects what the resources of a run report, and shows it as pages: the plan, the drift, and the end. */
+/** Collects what the resources of a run report, and shows it as the plan, the drift report or the final summary. */
 import { writeFileSync } from "node:fs";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
@@ -38,7 +38,7 @@ import { planVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
 import { usualSeconds } from "./step-durations.ts";
 
-/** A resource's steps, and whether they will be done. */
+/** A resource's steps, and whether they will be run. */
 interface ShownPart extends PlannedPart {
   readonly label: string;
   due: boolean;
@@ -47,7 +47,7 @@ interface ShownPart extends PlannedPart {
 
 export class RunPages {
   readonly log: RunLog;
-  /** Is this the process of a preview? */
+  /** True if this run is a preview. */
   previews = false;
   readonly #archive: string;
   readonly #parts: ShownPart[] = [];
@@ -64,10 +64,9 @@ export class RunPages {
   readonly #troubles: string[] = [];
   readonly #found = new Set<string>();
   #since = 0;
-  /** The steps in hand → `Date.now()` at their start. */
+  /** The start time of each running step. */
   readonly #inHand = new Map<Step, number>();
 
-  /** @param archive folder of the backups on this machine */
   constructor(archive: string, log: RunLog = new EngineLog()) {
     this.log = log;
     this.#archive = archive;
@@ -88,12 +87,11 @@ export class RunPages {
     for (const item of left) this.#left.add(item);
   }
 
-  /** Adds something that an administrator should know before agreeing. */
   note(text: string): void {
     this.#notes.add(text);
   }
 
-  /** @param due will the steps be done? A resource that takes backups may find that out later */
+  /** @param due whether the steps will run; for a resource that takes backups, `isDue` may change this later */
   planned(
     { type, beside, summarize }: Pick<PlannedPart, "type" | "beside" | "summarize">,
     label: string,
@@ -103,7 +101,7 @@ export class RunPages {
     this.#parts.push({ type, beside, label, steps, due, open: [], ...(summarize === undefined ? {} : { summarize }) });
   }
 
-  /** Marks a resource as due although its inputs are the same: it has pending steps. */
+  /** Marks a resource as due because it has pending steps, although its inputs are unchanged. */
   isDue(label: string, open: readonly string[]): void {
     for (const part of this.#parts) {
       if (part.label !== label || part.open.length > 0) continue;
@@ -112,13 +110,13 @@ export class RunPages {
     }
   }
 
-  /** A detail for `--diff`: a preview shows it in front of the plan, any other run at once. */
+  /** Adds a detail for `--diff`. A preview shows it before the plan, and any other run shows it immediately. */
   detail(label: string, text: string): void {
     if (!this.log.hasEngine || (this.log.command.diff && !this.previews)) this.log.now(undefined, label, text);
     else if (this.log.command.diff) this.#details.push({ label, text });
   }
 
-  /** Something changed since the last `up`: `pulumi refresh` tells it, a plan has it among its steps. */
+  /** Records drift since the last `up`. Only `pulumi refresh` shows it, because a plan has steps for it instead. */
   changed(label: string, text: string): void {
     if (!this.log.hasEngine) this.log.now(undefined, label, text);
     else this.#drift.push(`[${label}] ${text}`);
@@ -130,9 +128,8 @@ export class RunPages {
   }
 
   /**
-   * Called after the last resource of a preview.
-   * @param labels of all resources, in the chain's order
-   * @returns a refusal if the plan is not the approved one
+   * Called after the last resource of a preview. Returns a refusal if the plan is not the approved one.
+   * @param labels the labels of all resources, in the chain's order
    */
   async showPlan(
     world: World,
@@ -141,7 +138,7 @@ export class RunPages {
     labels: readonly string[],
   ): Promise<Refusal | undefined> {
     if (!this.log.hasEngine) return undefined;
-    // resources that run at the same time are checked in any order
+    // Resources that run in parallel are checked in any order.
     const inOrder = <T extends { readonly label: string }>(some: readonly T[]): T[] =>
       some.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
     const parts = inOrder(this.#parts).filter(({ due }) => due);
@@ -176,7 +173,7 @@ export class RunPages {
     this.#inHand.set(step, Date.now());
   }
 
-  /** Ctrl-C: says at once what is finished first; of several steps in hand, the one that takes longest. */
+  /** After Ctrl-C, reports the running step that must finish first. Of several, it reports the slowest. */
   async interrupted(): Promise<void> {
     const inHand = [...this.#inHand];
     const secondsOf = await usualSeconds(this.#archive);
@@ -197,12 +194,12 @@ export class RunPages {
   leftBehind(host: string, why: string): void {
     this.#leftBehind[host] = why;
   }
-  /** A step has found something that does not stop the run. It is also shown at once, since the run may not finish. */
+  /** Records a finding that does not stop the run. It is also shown immediately, since the run may not finish. */
   found(note: string): void {
     if (!this.#found.has(note)) void this.log.page(`note: ${note}`);
     this.#found.add(note);
   }
-  /** What a step of the last resource has found. */
+  /** Records the result of a step of the last resource. */
   reported(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterProof).troubles);
@@ -212,14 +209,14 @@ export class RunPages {
     return this.log.hasEngine && this.#done.length > 0;
   }
 
-  /** The masters' faults that were not there before the first step. */
+  /** Returns the faults that the masters did not have before the first step. */
   newFaults(world: World, change: Change): MasterFault[] {
     return findMasterFaults(world, afterReturn(change)).filter(
       (fault) => !this.#degraded.some(({ master, part }) => master === fault.master && part === fault.part),
     );
   }
 
-  /** Called after the last resource of an update, if it `hasEnd`. */
+  /** Shows the final summary after the last resource of an update. Call it only if `hasEnd` is true. */
   async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
     const page = endPage({
       retired: retiringHosts(change).filter(

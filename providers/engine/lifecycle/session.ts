@@ -37,23 +37,22 @@ import { Interruption } from "./interruption.ts";
 import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
 
-/** Seconds after which a connection that nobody uses is closed. */
+/** An unused connection is closed after this time. */
 const idleSeconds = 120;
 
 /**
- * The boundary between deciding and doing: a run collects every fact and carries out every step through its driver.
- * The code above it decides which hosts are queried, and does Preflight, plans, scheduling, verification and pages.
+ * A run collects every fact and applies every step through its driver. The code that calls the driver makes all
+ * decisions: which hosts to query, Preflight's checks, plans, scheduling, verification and output.
  */
 export interface Driver {
   readonly clock: Clock;
   readonly probes: Probes;
-  /** Carries out one step. @see StepAction.apply */
   apply(context: StepContext, step: Step): Promise<unknown>;
-  /** @param say reports that a host's journal cannot be written */
+  /** @param warn reports that a host's journal cannot be written */
   connect(settings: Settings["ssh"], say: (text: string) => void): HostConnections;
   /** Takes the lock on all of these hosts, or on none. @throws Refusal if another run holds it */
   lock(hosts: readonly RemoteHost[], run: string): Promise<ClusterLock>;
-  /** @param say reports that the record cannot be written */
+  /** @param warn reports that the audit record cannot be written */
   openRecord(archive: string, run: string, say: (text: string) => void): AuditRecord;
 }
 
@@ -62,23 +61,22 @@ export interface Chain extends KindsOfStack {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
   basis(settings: Settings): ChangeBasis;
-  /** Cleans up after the last wave of drains, and returns the error message. @param blocked node → reason */
+  /** Cleans up after the last wave of drains, and returns the error message. `blocked` maps nodes to reasons. */
   endBlockedDrains(context: StepContext, steps: readonly Step[], blocked: ReadonlyMap<string, string>): Promise<string>;
 }
 
-/** How a kind of step is done on the hosts. Each resource has those of its own steps. */
+/** Implements one kind of step. */
 export interface StepAction<Name extends keyof Steps> {
   /**
-   * Does it, and proves it.
-   * @returns an object is remembered among the resource's outputs: the record of a backup, a report
-   * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
+   * Applies the step and verifies its effect. A returned object, such as a backup's record, is stored in the outputs.
+   * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
    */
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
-  /** Which cached facts the step outdates; by default all. */
+  /** The cached facts that the step invalidates. The default is all of them. */
   readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
-  /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
+  /** After a lost response, repeats the checks of `apply` that the plan does not cover. Returns the problem. */
   readonly whyUnverified?: (step: Step<Name>, world: World, change: Change) => string | undefined;
-  /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
+  /** After a lost response, how long the effect may take to appear on the step's host. The default is 10. */
   readonly settleSeconds?: number;
 }
 
@@ -95,13 +93,13 @@ export interface StepContext {
   readonly session: Session;
   readonly change: Change;
   readonly learnt: SharedFacts;
-  /** One line of progress, shown under the resource's name. */
+  /** Shows one line of progress under the resource's name. */
   readonly say: (text: string) => void;
 }
 
 export interface SessionOptions {
   readonly pages?: RunPages;
-  /** For the record: the run is not an `up`. */
+  /** Set for the audit record if the run is not an `up`. */
   readonly only?: RunSubject["only"];
 }
 
@@ -114,14 +112,14 @@ export class Session {
   readonly pages: RunPages;
   readonly interruption = new Interruption(
     () => {
-      // the engine asks the same when all is done
+      // Pulumi also sends a cancel request at the end of a normal run.
       if (this.#steps === 0) return;
       this.record.interrupt();
       void this.pages.interrupted();
     },
     () => this.record.interrupt(),
   );
-  /** Names this run in file names, locks and messages. */
+  /** The id of this run in file names, locks and messages. */
   readonly run: string;
   readonly date: string;
   /** The name of this run's set of backups. */
@@ -159,7 +157,6 @@ export class Session {
     return this.#driver;
   }
 
-  /** Facts that are collected from now on come from these probes. */
   replaceProbes(probes: Partial<Probes>): void {
     this.#driver = { ...this.#driver, probes: { ...this.#driver.probes, ...probes } };
   }
@@ -171,22 +168,20 @@ export class Session {
     this.#learnt = { ...this.#learnt, ...more };
   }
 
-  /** The folder of the off-host copies. */
+  /** The local backup folder. */
   get archive(): string {
     return resolve(expandHome(this.settings.backup.archive));
   }
 
-  /** A host of the configuration, or one that leaves, by name and address. */
   host(name: string, address: string): RemoteHost {
     return this.connections.host({ name, address, logIn: ownLogInOf(this.settings, name) ?? this.#logIns[name] });
   }
 
-  /** @see FactCache.forget */
   forget(changes?: ChangedFacts): void {
     this.#looks.forget(changes);
   }
 
-  /** @see FactCache.at */
+  /** Collects the facts for a change: see `FactCache.at`. */
   async look(
     change: Change,
     begun?: ReadonlySet<string>,
@@ -198,18 +193,17 @@ export class Session {
     return result;
   }
 
-  /** @see FactCache.hosts */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
     return this.#looks.hosts(hosts);
   }
 
-  /** The key for the off-host copies, if they are encrypted. @throws Refusal for an invalid key file */
+  /** Reads the key for the local backups, if they are encrypted. @throws Refusal for an invalid key file */
   encryption(): Promise<Encryption | undefined> {
     const { encrypt } = this.settings.backup;
     return this.once("encryption", async () => (encrypt === undefined ? undefined : readEncryption(encrypt)));
   }
 
-  /** Work that is done once in a run, whoever asks for it; after a failure it is tried again. */
+  /** Runs `work` only once per run and name. Failures are not cached. */
   once<T>(name: string, work: () => Promise<T>): Promise<T> {
     const known = this.#once.get(name) as Promise<T> | undefined;
     if (known !== undefined) return known;
@@ -219,7 +213,7 @@ export class Session {
     return begun;
   }
 
-  /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
+  /** Called before every change on a host. Checks that pulumi is alive, takes the lock and opens the audit record. */
   async permit(change: KnownHosts): Promise<void> {
     await requireEngine();
     const masters = stayingAs(change, "master");
@@ -231,7 +225,7 @@ export class Session {
       )
       .then((lock) => {
         this.connections.guardBy((decided) => lock.guard(decided));
-        // another run may have changed the hosts since we looked at them
+        // Another run may have changed the hosts since their facts were collected.
         if (lock.freeFor <= elapsedSince(this.#made) / 1000 + 2) this.forget();
         return lock;
       });
@@ -253,10 +247,10 @@ export class Session {
     });
   }
 
-  /** Runs a step on a host, and forgets the facts that it outdates. An orphaned provider never ends within it. */
+  /** Runs a step and invalidates the facts that it changes. If pulumi is killed, the step still finishes. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
     this.#steps += 1;
-    // a step that says what it changes says too when it needs fresh facts
+    // A step that declares what it changes must request fresh facts itself when it needs them.
     if (changes === "everything") this.#looks.forget(changes, host);
     try {
       return await work();
@@ -266,7 +260,7 @@ export class Session {
     }
   }
 
-  /** The provider of a killed pulumi would stay, and hold the lock, for ever: it ends itself, between two steps. */
+  /** If pulumi is killed, the provider would keep running and hold the lock, so it exits between two steps. */
   #watchEngine(): NodeJS.Timeout {
     return setInterval(() => {
       this.connections.rest(idleSeconds);
@@ -279,7 +273,7 @@ export class Session {
     }, 2000).unref();
   }
 
-  /** Ends the run, lets the lock go and hangs up. */
+  /** Closes the audit record, releases the lock and closes the connections. */
   async close(): Promise<void> {
     clearInterval(this.#engineWatch);
     this.record.end();

@@ -1,7 +1,4 @@
-/**
- * Probes for `doctor`, which asks the same questions about the retirement of each master. Every question is sent once,
- * for all masters, and each gets its part of the answer.
- */
+/** Probes for `doctor`, which checks each master's retirement. Each query is sent once, and its result is shared. */
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -9,7 +6,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { nodeNames } from "../model/identity.ts";
 import type { Probes } from "./probes.ts";
 
-/** Another master may give a better answer. */
+/** If a result is incomplete, another master may return a better one. */
 function isIncomplete(answer: object): boolean {
   if ("members" in answer) return Object.values((answer as MemberSurvey).members).some(({ status }) => !status);
   if ("unknown" in answer) return !Array.isArray(answer.unknown) || answer.unknown.length > 0;
@@ -22,7 +19,7 @@ function sharedAnswers() {
     if (!answers.has(key)) answers.set(key, ask());
     return answers.get(key) as Promise<T>;
   };
-  /** Any master may answer for the cluster. If the first one fails, each is asked for itself. */
+  /** Shares the result of the first master that is queried. If it is incomplete, each master is queried separately. */
   const fromCluster = async <T extends object>(key: string, through: string, ask: () => Promise<T>): Promise<T> => {
     const own = () => once(`${key} through ${through}`, ask);
     const first = await once(key, own);
@@ -31,12 +28,12 @@ function sharedAnswers() {
   return { once, fromCluster };
 }
 
-/** The probes of the cluster and its hosts. Even a look in which nobody leaves lists the pods of all `masters`. */
+/** The cluster query always lists the pods of all `masters`, even if no host is leaving. */
 export function sharedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
   const { once, fromCluster } = sharedAnswers();
   return {
     cluster: async (host, nodes, known) => {
-      // a look that finds other names for the Nodes repeats its query with those
+      // The Node names are in the key, because the query is repeated if other names are discovered.
       const key = `cluster ${JSON.stringify(nodeNames(masters, known))}`;
       const facts = await fromCluster(key, host.name, () => probes.cluster(host, masters, known));
       return isReachable(facts) ? { ...facts, pods: filterKeys(facts.pods, (name) => nodes.includes(name)) } : facts;
@@ -52,7 +49,7 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
   };
 }
 
-/** The searches for leftovers. @param masters with the patterns that find them, which an earlier look has to supply */
+/** Shares the searches for leftovers. @param masters the masters with their search patterns */
 export function sharedSearchProbes(probes: Probes, masters: readonly SearchedHost[]): Partial<Probes> {
   const { once, fromCluster } = sharedAnswers();
   const searched = new Set(masters.map((master) => JSON.stringify(master)));

@@ -1,4 +1,4 @@
-/** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
+/** Helpers that many steps use: finding a host, polling, querying the cluster, editing files and stopping services. */
 import { type ClusterFacts, type PodFacts, clusterFacts } from "../../cluster/api/facts.ts";
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
 import { unitCommand } from "../../cluster/commands.ts";
@@ -12,7 +12,7 @@ import { withDeclaredNames } from "../model/host-names.ts";
 import { nodeNameOf } from "../model/identity.ts";
 import type { StepContext } from "./session.ts";
 
-/** A host of the change by its name, wherever it is declared. */
+/** Finds a host of the change, or the inventory's host, by name. */
 export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   const { inventory } = context.change.settings;
   const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
@@ -20,14 +20,12 @@ export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   return context.session.host(name, address);
 }
 
-/** Asked before every change on a host: pulumi is alive, and the lock is ours. */
+/** Must be called before every change on a host. Checks that pulumi is running and that this run holds the lock. */
 export const requireChangeAllowed = (context: StepContext): Promise<void> => context.session.permit(context.change);
 
 /**
- * Asks until the answer is `done`; meanwhile it reports what was `seen` every 15 s.
- * @param seconds the longest wait
- * @param every seconds between two questions, or a function of the number of pauses so far
- * @throws Error with `what` and the last answer
+ * Polls until the result is `done`, reports `seen` every 15 s, and throws after `seconds`.
+ * @param every the seconds between two polls, or a function of the number of pauses so far
  */
 export async function pollUntilDone<T>(
   context: StepContext,
@@ -52,17 +50,17 @@ export async function pollUntilDone<T>(
   }
 }
 
-/** Seconds between two cheap questions, where every later step waits for the answer. */
+/** The seconds between two polls, for a cheap query whose result all later steps wait for. */
 export const shortPause = 0.25;
 
-/** A kept copy carries the run's name, so that no run overwrites that of another. */
+/** The path includes the run's id, so that no run overwrites the copy of another run. */
 export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
-/** The cluster's Nodes, queried through `host`. This and the next two throw an Error if the query fails. */
+/** Lists the cluster's Nodes through `host`. Like the next two functions, it throws if the query fails. */
 export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
   (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;
 
-/** The endpoints of the `kubernetes` Service. */
+/** Lists the endpoints of the `kubernetes` Service. */
 export const queryEndpoints = async (context: StepContext, host: string): Promise<ClusterFacts["endpoints"]> =>
   (await queryCluster(context, host, endpointsProbe(), "endpoints")).endpoints;
 
@@ -79,7 +77,7 @@ async function queryCluster(context: StepContext, host: string, probe: string, p
   return facts;
 }
 
-/** Replaces a file on a host, if it is still what was read; the old one is kept beside it. */
+/** Replaces a file on a host if it is unchanged since it was read, and keeps a copy of the old file. */
 export async function applyEdit(
   context: StepContext,
   host: RemoteHost,
@@ -97,7 +95,7 @@ export async function applyEdit(
   });
 }
 
-/** Stopped and disabled, and read back: `systemctl` says success for units that start again at once. */
+/** Stops and disables a unit. The result is verified, because `systemctl` succeeds even if the unit restarts. */
 export async function disableService(context: StepContext, name: string, unit: string): Promise<void> {
   const host = remoteHostOf(context, name);
   await host.run(`${unitCommand("disable --now", unit)} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
@@ -107,7 +105,7 @@ export async function disableService(context: StepContext, name: string, unit: s
     throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
 }
 
-/** What a read-only script prints on a host, whatever its exit status. @param deadline seconds */
+/** Returns the stdout of a read-only script, whatever its exit status. @param deadline in seconds */
 export async function queryOutput(
   context: StepContext,
   host: string,

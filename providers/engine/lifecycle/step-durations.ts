@@ -1,10 +1,10 @@
-/** How long a step usually takes: in earlier runs on this cluster, or else as it was measured on the lab. */
+/** Estimates the duration of a step from earlier runs on this cluster, or else from measurements on the lab. */
 import { median } from "../../formats/collections.ts";
 import type { RecordEntry } from "../../remote/record/entries.ts";
 import type { Step } from "../model/step.ts";
 import { endOfTranscript } from "./transcript-end.ts";
 
-/** Measured on the lab; what is not here takes a second. `leases`: controllers go off, until others lead. */
+/** Unlisted steps take one second. `leases` is the time from stopping the controllers until others lead. */
 const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   backup: 4,
   snapshot: 6,
@@ -37,7 +37,6 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   "record-end": 0,
 };
 
-/** @param archive folder that holds the transcript */
 export async function usualSeconds(archive: string): Promise<(step: Step) => number> {
   const times = new Map<string, number[]>();
   for (const line of (await endOfTranscript(archive)).split("\n")) {

@@ -1,16 +1,15 @@
-/** Reads the end of the transcript on this machine. */
+/** Reads the end of the local transcript, which is in the `archive` folder. */
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { runOrigin } from "../../remote/record/origin.ts";
 import { type RecordedRun, readRecord } from "../../remote/record/read.ts";
 
-/** In all releases without a ledger. */
+/** The last resource in all releases that had no ledger. */
 const lastResource = "RetirementReport";
 
-/** Bytes that are read. */
 const mostTranscript = 2 ** 21;
 
-/** Backups, `restore` and other stacks write into the same transcript. A run that began no step has changed nothing. */
+/** Backups, `restore` and other stacks use the same transcript. A run that started no step changed nothing. */
 function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
   const { stack } = runOrigin();
@@ -19,16 +18,16 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   return types.some((type) => type !== "restore");
 }
 
-/** False where the transcript does not show it. @param archive folder that holds the transcript */
+/** Returns false unless the transcript shows an interruption. */
 export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   const { runs } = readRecord((await endOfTranscript(archive)).split("\n"));
   const last = runs.findLast(isUpOfThisStack);
-  // a run that has nothing for the last resource ends well without it
+  // A run can succeed without the last resource, if that resource had nothing to do.
   if (last === undefined || last.end?.result === "done") return false;
   return !last.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }
 
-/** Empty when there is none. */
+/** Returns an empty string if there is no transcript. */
 export async function endOfTranscript(archive: string): Promise<string> {
   const file = await open(join(archive, "transcript.jsonl")).catch(() => undefined);
   if (file === undefined) return "";

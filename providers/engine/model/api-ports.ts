@@ -1,4 +1,4 @@
-/** At which address and port the API answers through a haproxy. */
+/** Finds the address and port at which a haproxy serves the API. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { bracketIpv6, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
@@ -9,9 +9,9 @@ import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "
 import { identityAtBalancer } from "./pools.ts";
 
 /**
- * Tries the configured or usual port, then what the files bind for the masters, then their SNI names. An answer of
- * its own counts before that of a partner. Without any answer, the facts are those of a place that it binds.
- * @param ask is given `host:port`, or nothing for the first try
+ * Tries the configured or default port, then the `bind` addresses for the masters, then their SNI names. A response
+ * from this haproxy is preferred to one from its failover partner. If none responds, a bound address's facts are used.
+ * @param query receives `host:port`, or undefined for the first try
  */
 export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
   { address, api }: HaproxySettings,
@@ -35,7 +35,7 @@ export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
     others.push(other);
   }
   const silent = bindsUsual ? usual : others.find(({ listening }) => listening);
-  // on a master, the answer at a port that haproxy does not bind is that of the master's own API
+  // On a master, a response at a port that haproxy does not bind comes from the master's own API.
   const fallback = isOnMaster ? (others[0] ?? { ...usual, listening: false }) : usual;
   return others.find(apiAnswers) ?? silent ?? fallback;
 }
@@ -47,10 +47,10 @@ const isMasterAddress = (address: string, change: KnownHosts): boolean =>
 
 const apiAnswers = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;
 
-/** Where haproxy takes the requests to the masters, as `host:port`: the first few. */
+/** Returns the first few `host:port` endpoints at which haproxy accepts requests for the masters. */
 function boundPlaces(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {
   const places = binds.flatMap((bind) => {
-    // an address that comes from the environment cannot be asked for as it is written
+    // An address that contains an environment variable cannot be used as written.
     const isNamed = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
     return bind.port === undefined ? [] : `${bracketIpv6(isNamed ? bind.address : ownAddress)}:${bind.port}`;
   });

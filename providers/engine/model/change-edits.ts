@@ -1,4 +1,4 @@
-/** Derives one change from another. Each function replaces one value in all hosts: a host that is not given loses it. */
+/** Functions that copy a change and replace one field in all its hosts. A host that is not passed loses the field. */
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import { type ClusterHosts, type Role, withoutEtcdRole } from "../../formats/roles.ts";
 import {
@@ -14,7 +14,7 @@ import {
 type ByName<V> = Readonly<Record<string, V>>;
 type Edit<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
 
-/** The object with one value replaced or removed; undefined if it has nothing left. */
+/** Returns a copy with one value replaced or removed, or undefined if the copy would be empty. */
 function withValue<T extends object, K extends keyof T>(
   fields: T | undefined,
   key: K,
@@ -43,13 +43,13 @@ const editOperation = <K extends keyof HostOperations>(kind: K): Edit<HostOperat
 const editLost = <K extends keyof LostRoles>(role: K): Edit<LostRoles[K]> =>
   edit<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
 
-/** The same edit with one value for all the hosts that are named. */
+/** Adapts an edit so that it sets the same value for a list of host names. */
 const byNames =
   <V>(withValues: Edit<V>, value: NonNullable<V>) =>
   <T extends KnownHosts>(change: T, names: readonly string[]): T =>
     withValues(change, Object.fromEntries(names.map((name) => [name, value])));
 
-/** These hosts come first, in their order. */
+/** Sets the staying hosts, and moves them to the front in the given order. */
 export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHosts): T {
   const edited = editField("keeps")(change, staying);
   return { ...edited, hosts: { ...staying, ...edited.hosts } };
@@ -68,15 +68,15 @@ export const withLogIns = editField("logIn");
 const withoutMembers = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   names.length === 0 ? change : withStaying(change, withoutEtcdRole(stayingHosts(change), names));
 
-/** These masters lose the role `etcd` until they have joined. */
+/** Marks masters as rejoining etcd. They lack the role `etcd` until they have joined. */
 export const withRejoining = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   byNames(editOperation("rejoin"), true)(withoutMembers(change, names), names);
 
-/** These hosts lose the role `etcd`. */
+/** Marks the etcd members of these hosts as down, and removes their role `etcd`. */
 export const withDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   byNames(editField("isMemberDown"), true)(withoutMembers(change, names), names);
 
-/** The change as far as hosts leave in this role. */
+/** Keeps only the removals of hosts that give up this role. */
 export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>
   withLeaving(
     change,

@@ -1,4 +1,4 @@
-/** The hosts of a change, one record for each, and the questions that planners ask about them. */
+/** The per-host records of a change, and the selectors with which planners read them. */
 import type { HostEgress } from "../../cluster/api/egress.ts";
 import type { NodeMarks } from "../../cluster/api/node-labels.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
@@ -8,85 +8,83 @@ import type { LogInSettings } from "../../formats/settings.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
 
 export interface KnownHosts {
-  /** By declared name. The remaining hosts come first, in the order in which they are queried. */
+  /** Keyed by declared name. The staying hosts come first, in the order in which they are queried. */
   readonly hosts: Readonly<Record<string, ChangeHost>>;
 }
 
 export interface ChangeHost {
-  /** The roles that it keeps. Absent if it has no line, or is a master that returns. */
+  /** The roles that the host keeps. Undefined if it is not declared, or is a returning master. */
   readonly keeps?: ClusterHost;
-  /** What this change does to it. */
   readonly operations?: HostOperations;
-  /** The roles that it has lost, in this change or earlier. Nothing is done to a host because of these. */
+  /** The roles that the host has lost, in this change or earlier. This field causes no action on the host. */
   readonly lost?: LostRoles;
-  /** It was declared as a load balancer while it was a master or a node: whether that line is still there. */
+  /** For a load balancer that was also a master or a node: whether it is still in `loadBalancers`. */
   readonly sharedBalancer?: "declared" | "deleted";
-  /** What depends on a host that is being retired, as Preflight has recorded it. */
+  /** Descriptions of what depends on a host that is being retired, as recorded by Preflight. */
   readonly dependents?: readonly string[];
-  /** With `etcHosts: clean`: it is retired, by this change or earlier, and /etc/hosts may still have its entries. */
+  /** Set with `etcHosts: clean` if the host is retired (now or earlier) and may still be in /etc/hosts. */
   readonly uncleaned?: UncleanedHost;
-  /** Its member is down, as acknowledged. It lacks the role `etcd`, so nothing is done to that member. */
+  /** Set if the host's etcd member is acknowledged as down. The host then lacks the role `etcd`. */
   readonly isMemberDown?: true;
-  /** Its adoption waits for a later run. */
   readonly isAdoptedLater?: true;
-  /** The machine id of a host that is being retired. Another machine at its address is somebody else. */
+  /** The machine id of a host that is being retired, to detect another machine at its address. */
   readonly machine?: string;
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }
 
 export interface HostOperations {
-  /** The roles that it gives up. Without any role it has left already, and is only taken out of files. */
+  /** The roles that the host gives up. If there are none, it has left already and is only removed from files. */
   readonly removal?: ClusterHost;
-  /** Its line in `nodes` was deleted. Only resources that retire nodes see this as a removal. */
+  /** Set if the host was deleted from `nodes`. Only resources that retire nodes treat this as a removal. */
   readonly nodeRemoval?: ClusterHost;
   readonly return?: ReturningMaster;
-  /** Its member is joined again. Until that is done it lacks the role `etcd`. */
+  /** Set if the host's member rejoins etcd. Until then, the host lacks the role `etcd`. */
   readonly rejoin?: true;
-  /** It is a master that works, but its scale-up or an interrupted return has left it out of pools or lists. */
+  /** Set for a working master that a scale-up or an interrupted return has left out of pools or lists. */
   readonly adoption?: { readonly after: "scale-up" | "return" };
 }
 
 export interface LostRoles {
-  /** The address that it had as a master. */
+  /** The address that the host had as a master. */
   readonly master?: string;
   readonly etcd?: ClusterHost;
   readonly node?: NodeBinding;
 }
 
 export interface UncleanedHost {
-  /** Of the operation that retires it. */
+  /** The id of the operation that retires the host. */
   readonly id: string;
   readonly host: ClusterHost;
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }
 
-/** What a declared host is called elsewhere. */
+/** The other names of a declared host. */
 export interface HostNames {
-  /** Its Node's name, if that is not the declared one. */
+  /** The name of the host's Node, if it differs from the declared name. */
   readonly node?: string | undefined;
-  /** Further names and addresses, which no other declared host has. */
+  /** Other names and addresses that no other declared host has. */
   readonly others: readonly string[];
-  /** Where its API listens; absent: on 8443. */
+  /** The port of the host's API. Undefined means 8443. */
   readonly apiPort?: number | undefined;
 }
 
-/** A master that comes back: it was retired, or has lost its machine. `returnSchema` explains the fields. */
+/** A master that is restored after it was retired or lost its machine. `returnSchema` explains the fields. */
 export interface ReturningMaster extends ClusterHost {
   readonly left: string;
   readonly wasOut: boolean;
   readonly machine: string;
   readonly marks?: NodeMarks | undefined;
   readonly egress?: HostEgress | undefined;
-  /** Its machine was empty: its files come from an archive. */
+  /** Set if the machine was empty, so the master's files are restored from an archive. */
   readonly anew?: true | undefined;
   readonly lostMember?: string | undefined;
 }
 
 export type ReturningMasters = Readonly<Record<string, ReturningMaster>>;
 
-/** Selects one value of every host that has it. Planners ask in loops over all nodes, so the result is cached. */
+/** Builds a function that maps host names to one field. Results are cached, as planners call it for every node. */
 function selector<T>(select: (host: ChangeHost) => T | undefined): (change: KnownHosts) => Readonly<Record<string, T>> {
   const cache = new WeakMap<KnownHosts["hosts"], Record<string, T>>();
   return ({ hosts }) => {
@@ -102,7 +100,7 @@ function nameSelector(select: (host: ChangeHost) => unknown): (change: KnownHost
 }
 
 export const stayingHosts = selector(({ keeps }) => keeps);
-/** A host that keeps another role, such as `balancer`, is among those that stay too. */
+/** A leaving host that keeps another role, such as `balancer`, is also in `stayingHosts`. */
 export const leavingHosts = selector(({ operations }) => operations?.removal);
 export const leavingNodes = selector(({ operations }) => operations?.nodeRemoval);
 export const returningHosts = selector(({ operations }) => operations?.return);
@@ -120,7 +118,6 @@ export const loginsOf = selector(({ logIn }) => logIn);
 
 const operationKinds = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();
 
-/** Some host has an operation of one of these kinds. */
 export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof HostOperations)[]): boolean {
   const present =
     operationKinds.get(hosts) ??
@@ -129,17 +126,17 @@ export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof Ho
   return kinds.some((kind) => present.has(kind));
 }
 
-/** A host that leaves may have given its name to another since: the address is the leaving host's. */
+/** If a leaving host's name has been reused by another host, this returns the leaving host's address. */
 export function addressInChange(name: string, { hosts }: KnownHosts): string | undefined {
   const { keeps, operations = {} } = ownValue(hosts, name) ?? {};
   return (operations.removal ?? keeps ?? operations.return ?? operations.nodeRemoval)?.address;
 }
 
-/** Name → address of the hosts that keep one of the roles. */
+/** Returns the addresses, by name, of the hosts that keep one of the roles. */
 export const stayingAs = (change: KnownHosts, ...roles: readonly Role[]): HostAddresses =>
   withRole(stayingHosts(change), ...roles);
 
-/** Name → address of the hosts that give up one of the roles. */
+/** Returns the addresses, by name, of the hosts that give up one of the roles. */
 export const leavingAs = (change: KnownHosts, ...roles: readonly Role[]): HostAddresses =>
   withRole(leavingHosts(change), ...roles);
 
@@ -149,7 +146,7 @@ export const staysAs = (name: string, change: KnownHosts, ...roles: readonly Rol
 export const leavesAs = (name: string, change: KnownHosts, ...roles: readonly Role[]): boolean =>
   hasRole(leavingHosts(change), name, ...roles);
 
-/** Its line in `loadBalancers` is for its own haproxy, which keeps running when the master or node is retired. */
+/** True if the host is declared as a haproxy too, which keeps running when its master or node is retired. */
 export const keepsBalancer = (name: string, { hosts }: KnownHosts): boolean =>
   ownValue(hosts, name)?.sharedBalancer === "declared";
 
@@ -157,33 +154,32 @@ export const leavingHostNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeaving = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingHosts(change), name);
 
-/** Names of the masters that stay, in the declared order. */
+/** The names are in the declared order. */
 export const stayingMasters = (change: KnownHosts): string[] => Object.keys(stayingAs(change, "master"));
 
 export const leavingMasters = (change: KnownHosts): string[] => Object.keys(leavingAs(change, "master"));
 
-/** Name → address of the masters that come back. */
 export const returningMasters = (change: KnownHosts): HostAddresses => addressesOf(returningHosts(change));
 
-/** Names of the hosts that leave etcd, and stay what else they are. */
+/** Returns the hosts that leave etcd without being retired as masters. */
 export const leavingMembers = (change: KnownHosts): string[] =>
   Object.keys(leavingAs(change, "etcd")).filter((name) => !leavesAs(name, change, "master"));
 
-/** Names of the masters and hosts of etcd whose lines were deleted. */
+/** Returns the masters and etcd hosts whose lines were deleted from the configuration. */
 export const retiringHosts = (change: KnownHosts): string[] =>
   Object.keys(leavingAs(change, "master", "etcd")).filter(
     (name) => leavesAs(name, change, "master") || !staysAs(name, change, "master"),
   );
 
-/** Names of the hosts that leave, and are not declared as anything else. */
+/** Returns the leaving hosts that are not declared in any other role. */
 export const undeclaredLeaving = (change: KnownHosts): string[] =>
   Object.keys(leavingHosts(change)).filter(
     (name) => (leavesAs(name, change, "master") && !keepsBalancer(name, change)) || !(name in stayingHosts(change)),
   );
 
-/** Name → address of the hosts with one of the roles: those that stay, then those that leave. */
+/** Returns the addresses, by name, of the staying and then the leaving hosts that have one of the roles. */
 export function allWithRole(change: KnownHosts, ...roles: readonly Role[]): HostAddresses {
   const staying = stayingAs(change, ...roles);
-  // a name that a staying host has taken over means the staying host
+  // If a staying host has reused the name of a leaving host, the staying host takes precedence.
   return { ...staying, ...leavingAs(change, ...roles), ...staying };
 }

@@ -1,24 +1,21 @@
-/** The result of one of Preflight's checks, and the faults of a master that it can report. */
+/** The result of a Preflight check, helpers that catch refusals, and the faults that a master can have. */
 import type { HostAddresses } from "../../formats/facts.ts";
 import { Refusal, FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Change, World } from "./world.ts";
 
 export interface PreflightResult {
-  /** Empty: the change may be done. */
   readonly refusals: readonly Refusal[];
-  /** Refusals that may pass by themselves within a minute: an API that a killed run was restarting. */
+  /** Refusals that may clear within a minute, for example while an API is still restarting after a killed run. */
   readonly passing: readonly Refusal[];
-  /** What is worth knowing and no reason to refuse. */
   readonly notes: readonly string[];
-  /** The notes that only `--diff` shows: they report nothing unusual, or the plan's page has them already. */
+  /** The notes that only `--diff` shows, because they report nothing unusual or are already in the plan. */
   readonly routine?: readonly string[];
-  /** Work that is left to the administrator, in short. */
+  /** Short descriptions of manual follow-up for the administrator. */
   readonly left?: readonly string[];
-  /** What the pods that move ask for, and which would stay Pending. */
+  /** Describes the capacity that the evicted pods request, and which of them would stay Pending. */
   readonly room?: readonly string[];
-  /** What depends on the hosts that are being retired, and which checks could not be made; one sentence each. */
+  /** One sentence for each dependent of the retiring hosts, and for each check that could not be made. */
   readonly dependents?: readonly string[];
-  /** What is wrong with the remaining masters. */
   readonly degraded?: readonly MasterFault[];
 }
 
@@ -28,7 +25,6 @@ export type PreflightCheck = (
   before: HostAddresses | undefined,
 ) => Partial<PreflightResult>;
 
-/** The results of several checks as one, in their order. */
 export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({
   refusals: parts.flatMap(({ refusals = [] }) => refusals),
   passing: parts.flatMap(({ passing = [] }) => passing),
@@ -59,7 +55,7 @@ export type HealthPart = (typeof healthParts)[number];
 export interface MasterFault {
   readonly master: string;
   readonly part: HealthPart;
-  /** A sentence that names the master. */
+  /** A sentence that includes the master's name. */
   readonly problem: string;
   readonly fix: string;
 }

@@ -1,4 +1,4 @@
-/** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
+/** Protects declared hosts: their names and addresses are never removed on behalf of a leaving host. */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withRole } from "../../formats/roles.ts";
@@ -15,12 +15,12 @@ import { hostsOfStayingMembers } from "./identity.ts";
 import { withLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
 import type { Change } from "./world.ts";
 
-/** A declared host that has the name or address of a leaving one. */
+/** A declared host that has the name or address of a leaving host. */
 export interface Successor {
   readonly name: string;
-  /** Where it is declared, below `openshift-masters:`. */
+  /** The configuration key that declares the host, such as `masters` or `nodes`. */
   readonly role: string;
-  /** What both have. */
+  /** Describes the name or address that both hosts have. */
   readonly by: string;
 }
 
@@ -29,7 +29,6 @@ interface DeclaredEntry {
   readonly sshAddress?: string | undefined;
 }
 
-/** Every declared host: its role, its name, and its entry. */
 export function declaredEntries(change: Change): [role: string, name: string, DeclaredEntry][] {
   const withSsh = (address: string, name: string) => ({ address, sshAddress: loginsOf(change)[name]?.sshAddress });
   const { nodes, loadBalancers, etcd } = change.settings;
@@ -44,7 +43,7 @@ export function declaredEntries(change: Change): [role: string, name: string, De
   );
 }
 
-/** The declared host that has this one's name or address now. A host that keeps another role does not succeed itself. */
+/** Finds the declared host that now has this host's name or address, other than the same host in another role. */
 export function successorOf(name: string, change: Change): Successor | undefined {
   const addresses = new Set(
     [leavingHosts(change)[name]?.address ?? name, loginsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
@@ -68,19 +67,19 @@ function isItselfWithoutEtcd(name: string, declared: string | undefined, change:
   return isThere && !(name in hostsOfStayingMembers(change));
 }
 
-/** The change without the leaving hosts that have a successor: no plan is ever made for them. */
+/** Omits the leaving hosts that have a successor, because no plan may be made for them. */
 function withoutSucceeded(change: Change): Change {
   const leaves = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
   return Object.keys(leaves).length === leavingHostNames(change).length ? change : withLeaving(change, leaves);
 }
 
-/** The change that a resource plans for: only one that retires nodes has them among the hosts that leave. */
+/** Returns the change that a resource plans for. It includes leaving nodes only if the resource retires nodes. */
 export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string }, change: Change): Change {
   const hosts = withoutSucceeded(withoutLeavingNodes(change));
   return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
 }
 
-/** A sentence to append to advice that turns a machine off; empty unless a declared haproxy runs there. */
+/** Returns a sentence to append to advice to shut a host down. Empty unless a declared haproxy runs on it. */
 export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
   settings.loadBalancers[name]?.kind === "haproxy"
     ? `. ${name} also runs a declared load balancer: move its clients to another one first`

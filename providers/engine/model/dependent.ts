@@ -2,9 +2,9 @@
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 
 export interface Dependent {
-  /** A sentence with the host as its subject, left out: `serves the NFS volume pv-1 (demo/data)`. */
+  /** A sentence about the host without its subject, such as `serves the NFS volume pv-1 (demo/data)`. */
   readonly relation: string;
-  /** Set if the host is the only copy or the last provider. */
+  /** Set if the host has the only copy, or is the last provider. */
   readonly loss?: Loss;
   /** The manual step that remains if the host is retired anyway. */
   readonly followUp?: string;
@@ -12,9 +12,9 @@ export interface Dependent {
 
 export interface Loss {
   readonly code: RefusalCode;
-  /** The name that accepts the loss. */
+  /** The risk to acknowledge in order to accept the loss. */
   readonly risk: string;
-  /** How to avoid it, as an imperative. */
+  /** An instruction on how to avoid the loss. */
   readonly remedy: string;
 }
 

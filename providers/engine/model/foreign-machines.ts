@@ -1,4 +1,4 @@
-/** The machine at a leaving host's address is touched only if it is still that host. */
+/** Detects that a different machine has a leaving host's address, and finds that host's traces in the cluster. */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { type IdentityFacts, hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
@@ -12,7 +12,7 @@ import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, RememberedHosts, World } from "./world.ts";
 
-/** Marks a leaving host as unreachable if another machine has its address, or it serves something else by now. */
+/** Marks a leaving host as unreachable if another machine has its address, or if it now runs something else. */
 export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
   const others = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap(
     (name): [string, { unreachable: string }][] => {
@@ -36,12 +36,12 @@ function whyForeign(name: string, facts: MasterFacts, { world, change, known }: 
   const other = describeMachineChange(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
   if (!leavesAs(name, change, "master")) {
-    // a removed member is never healthy
+    // A removed member is never healthy, so a healthy one may belong to another cluster.
     const isOthers =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
     return isOthers ? `the machine at ${address} runs the etcd of another cluster` : undefined;
   }
-  // clones of one image share their machine id
+  // Clones of one image share their machine id, so an equal id is not enough.
   if (isEmptyMachine(facts) && facts.listeners.length > 0)
     return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
   return isSwitchedOff(facts) || isKnownToCluster(name, world, change)
@@ -52,18 +52,18 @@ function whyForeign(name: string, facts: MasterFacts, { world, change, known }: 
 const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>
   etcd?.status?.clusterId === stayingEtcd(world, change)?.etcd.status?.clusterId;
 
-/** As a retirement leaves it. */
+/** Checks whether the master's services are stopped, as they are after a retirement. */
 const isSwitchedOff = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
   !pods.includes(apiPod.manifest) && listeners.length === 0 && nodeService?.active !== true;
 
-/** What cannot be told counts as yes: then nothing is done anyway. */
+/** Returns true if the cluster could not be queried, because nothing is done in that case anyway. */
 function isKnownToCluster(name: string, world: World, change: Change): boolean {
   if (isTraceUnknown(world, change)) return true;
   const { members, node, serves } = clusterTraceOf(name, world, change);
   return members.length > 0 || node !== undefined || serves;
 }
 
-/** The machine at a leaving node's address must be the one that was there, and that of its Node. */
+/** The machine at a leaving node's address must have the recorded machine id, and must not match another Node. */
 function whyOtherNodeMachine(
   name: string,
   { identity }: MasterFacts,
@@ -73,7 +73,7 @@ function whyOtherNodeMachine(
   const at = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
   const other = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
   if (other !== undefined) return `${at}: ${other}`;
-  // clones of one image share their machine id
+  // Clones of one image share their machine id, so the host name is compared too.
   const called = nodesCalledLike(identity, world);
   const isAnother = called.length > 0 && !called.some((node) => node.name === name);
   return isAnother && retiredNodeBindings(change)[name]?.node !== undefined
@@ -81,12 +81,12 @@ function whyOtherNodeMachine(
     : undefined;
 }
 
-/** What the cluster has of a host that may leave. */
+/** What the cluster still contains of a host that may be retired. */
 export interface ClusterTrace {
-  /** Ids of the members of etcd that fit it. */
+  /** The ids of the etcd members that match the host. */
   readonly members: readonly string[];
   readonly node: ClusterNode | undefined;
-  /** Its API is among the addresses of the kubernetes service. */
+  /** True if the host's API is an endpoint of the `kubernetes` Service. */
   readonly serves: boolean;
 }
 
@@ -102,12 +102,12 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
   };
 }
 
-/** The cluster or etcd could not be asked; other checks refuse that, or wait. */
+/** True if the cluster or etcd could not be queried. Other checks then refuse the change, or wait. */
 export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
 
 export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
 
-/** The Nodes that have a name by which this host calls itself. */
+/** Returns the Nodes whose name is one of the host names that this machine reports. */
 export const nodesCalledLike = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
   (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));

@@ -1,4 +1,4 @@
-/** Who is who: a master has one name in the configuration, and others in the cluster, in etcd and for itself. */
+/** Matches a master's declared name with its names in the cluster, in etcd and on the host itself. */
 import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
@@ -29,8 +29,8 @@ import { type Change, type World, memberDownRisk } from "./world.ts";
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 
 /**
- * Adds the other names and addresses of the change's hosts. A name that two hosts share identifies neither.
- * @param world its Nodes may have the cluster's names or the declared ones
+ * Adds the other names and addresses of the change's hosts, except those that two hosts share. The Nodes in `world` may
+ * have either the cluster's names or the declared names.
  */
 export function withObservedNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
@@ -62,7 +62,7 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
   return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(called)));
 }
 
-/** Sets apart the members that stay, are not healthy, and are acknowledged as down. */
+/** Marks the remaining etcd members that are unhealthy and acknowledged as down. */
 function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
   const found = Object.keys(stayingAs(change, "etcd")).filter(
     (name) =>
@@ -71,7 +71,7 @@ function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
   return found.length === 0 ? change : withDown(change, [...membersDown(change), ...found]);
 }
 
-/** Takes the role of etcd from masters that have no etcd while other hosts have one, or are not to have one now. */
+/** Removes the role `etcd` from masters that run no etcd while other hosts do, or whose member is out or down. */
 function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
   const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
@@ -89,14 +89,14 @@ function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   ]);
 }
 
-/** etcd runs there or is set up to; this is assumed of a host that could not be asked. */
+/** True if etcd is running or configured on the host, or if the host could not be queried. */
 export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean =>
   !isReachable(facts) ||
   facts.files.etcdConf !== undefined ||
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
-/** Names that every host has, such as localhost, identify none. */
+/** Rejects names that every host has, such as localhost. */
 export const isDistinctive = (name: string): boolean =>
   /^[\x21-\x7e]+$/.test(name) && !/^(?:localhost\b.*|127\..*|::1)$/i.test(name);
 
@@ -106,7 +106,7 @@ interface SeenNames {
   readonly apiPort: number;
 }
 
-/** Undefined if another machine has the address of a host that is being retired, or an empty one that of a master. */
+/** Undefined if a retiring host's address belongs to another machine, or a master's address to an empty machine. */
 function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
   const facts = ifReachable(hosts[name]);
   if (facts === undefined) return undefined;
@@ -129,13 +129,13 @@ function seenNamesOf(world: HostsAndCluster, change: Change, name: string): Seen
   };
 }
 
-/** What it was called before, and what it calls itself. */
+/** Returns the host's previously recorded names, and the host names that it reports now. */
 function otherNames(world: HostsAndCluster, change: Change, name: string): string[] {
   const { hostname = "", fullName = "" } = ownFacts(world, change, name)?.identity ?? {};
   return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
 }
 
-/** The Nodes that may be a declared host's: by its name, its earlier Node name, its own names, or its address. */
+/** Finds the Nodes that match a declared host by name, recorded Node name, reported host names or address. */
 export function possibleNodes(world: HostsAndCluster, change: Change, name: string): ClusterNode[] {
   if (!isReachable(world.cluster)) return [];
   const { nodes } = world.cluster;
@@ -151,13 +151,13 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
   const { addresses } = identityOf(name, change);
   const aliases = [...addresses, ...otherNames(world, change, name)];
   const named = free.filter((node) => aliases.includes(node.name));
-  // a leaving host is never matched by address: another machine may have it by now
+  // A leaving host is never matched by address, because another machine may have that address by now.
   if (named.length > 0 || !staysAs(name, change, "master")) return named;
   const isHost = addressMatcher({ name, addresses });
   return free.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
 }
 
-/** The cluster's facts, with Nodes and lease holders under their declared names. */
+/** Renames the Nodes and lease holders in the cluster's facts to their declared names. */
 export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, change: KnownHosts): T {
   if (!isReachable<ClusterFacts>(cluster) || Object.keys(hostNamesOf(change)).length === 0) return cluster;
   const nodes = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** The inputs and outputs of resources. */
+/** The types of resources' inputs and outputs, and helpers that read them. */
 import { addressOfInput } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
@@ -17,7 +17,7 @@ export const resourceLabel = (
   { loadBalancer }: Readonly<Record<string, unknown>>,
 ): string => (typeof loadBalancer === "string" ? `${type} ${loadBalancer}` : type);
 
-/** A resource's properties, as they arrive from Pulumi. Each resource has types for its own. */
+/** A resource's untyped properties, as Pulumi passes them. */
 export type Inputs = Record<string, unknown>;
 export type Outputs = Record<string, unknown>;
 
@@ -31,6 +31,6 @@ export interface OutputsAfterReturn {
   etcd: { members: Record<string, { id: string; peerURL: string }>; leader: string; faultTolerance: number };
   /** `address:port` of the `kubernetes` Service's endpoints. */
   endpoints: { https: string[]; dns: string[] };
-  /** By load balancer. */
+  /** Keyed by load balancer. */
   pools: Record<string, PoolsOutput>;
 }

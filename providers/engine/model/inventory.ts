@@ -1,4 +1,4 @@
-/** Where the inventory is, and which declared masters it lacks. */
+/** Finds the declared masters that are missing from the Ansible inventory. */
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
@@ -18,7 +18,7 @@ import type { Change } from "./world.ts";
 
 export type DeclaredHosts = KnownHosts & Partial<Pick<Change, "settings">>;
 
-/** A master, and a group that is to list it and does not. */
+/** A master, and the inventory group that should list it. */
 export interface MissingEntry {
   readonly name: string;
   readonly group: "masters" | "etcd";
@@ -28,12 +28,12 @@ export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
   ...new Set(entries.map(({ name }) => name)),
 ];
 
-/** A master whose member is down stays without the role `etcd`, so only its line tells that it has none. */
+/** A master whose member is down also lacks the role `etcd`, so this has to check the configuration instead. */
 export const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
   (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
   (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));
 
-/** `[masters]` must list every master; `[etcd]` those whose members join or come back. @throws Refusal */
+/** `[masters]` must list every master, and `[etcd]` every master whose member rejoins or returns. @throws Refusal */
 export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
   const lacking = (group: MissingEntry["group"], names: readonly string[]): MissingEntry[] => {
     const listed = hostsInGroupOrder(
@@ -59,7 +59,7 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
 export const missingIn = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>
   undefinedIfRefused(() => missingEntries(texts, change)) ?? [];
 
-/** Masters that `[masters]` lacks, and those that `[etcd]` lacks as their members join; none if it is not understood. */
+/** Returns the masters that `[masters]` or `[etcd]` lacks, or none if the inventory cannot be parsed. */
 export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>
   namesOfEntries(missingIn(inventory, change));
 

@@ -1,4 +1,4 @@
-/** How a master that joins etcd, comes back or is adopted is written into the lists of members and masters. */
+/** Adds a rejoining, returning or adopted master to the lists of etcd members and masters. */
 import { applyPatch, structuredPatch } from "diff";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
@@ -26,7 +26,7 @@ import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } fro
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
-/** The member as the host's own etcd.conf describes it. @throws Refusal when that is missing, or another host's */
+/** Reads the member from the host's own etcd.conf. @throws Refusal if the file is missing or is another host's */
 export function joiningMember(name: string, world: World, change: Change): NamedMember {
   const conf = requireMasterFacts(world, name).files.etcdConf;
   return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
@@ -40,8 +40,8 @@ export function joiningMember(name: string, world: World, change: Change): Named
 }
 
 /**
- * Its client URL, by name or by address as a list has the other members. Undefined where the list has it already, or
- * has none of the others: such a list leads to etcd in a way of its own.
+ * Returns the client URL to add for a member, by name or by address like the others in the list. Undefined if the list
+ * already has it, or has no member at all and so reaches etcd in another way.
  */
 export function clientUrlBeside(
   urls: readonly string[],
@@ -53,27 +53,27 @@ export function clientUrlBeside(
   const entryOf = (member: string) => listed.find(({ host }) => isAddressOf(identityOf(member, change), host));
   const [like] = Object.keys(allWithRole(change, "etcd")).flatMap((member) => entryOf(member) ?? []);
   if (like === undefined || entryOf(name) !== undefined) return undefined;
-  // its certificate is valid for the member's name, and for the address
+  // The member's certificate is valid for both its name and its address.
   const called = joiningMember(name, world, change).name;
   const isByName = !isIpLiteral(like.host) && isAddressOf(identityOf(name, change), called) && isHostName(called);
   return `https://${isByName ? called : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${like.port || etcdPod.port}`;
 }
 
-/** The masters whose members the lists are to have from now on. */
+/** Returns the masters whose etcd members must be added to the lists. */
 export const incomingMembers = (change: Change): string[] => [
   ...rejoiningMasters(change),
   ...adoptedMasters(change).filter((name) => staysAs(name, change, "etcd")),
 ];
 
-/** The masters that stay, and that pools and lists had before this change. */
+/** Returns the remaining masters that were already in pools and lists before this change. */
 export const establishedMasters = (change: Change): HostAddresses =>
   filterKeys(stayingAs(change, "master"), (name) => !adoptedMasters(change).includes(name));
 
-/** A host's names of each kind. One name can be of several kinds, and a host can lack a kind. */
+/** Groups a host's names by kind. One name can be of several kinds, and a kind can be empty. */
 function namesByKind(name: string, change: Change) {
   const [address = name] = identityOf(name, change).addresses;
   const node = nodeNameOf(name, change);
-  // `others` omits what is also its Node's name, its declared name or its declared address
+  // `others` omits a name that equals the Node's name, the declared name or the declared address.
   const reported = (isOfKind: (word: string) => boolean): string[] => {
     const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
     return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
@@ -88,7 +88,7 @@ function namesByKind(name: string, change: Change) {
   };
 }
 
-/** What NO_PROXY lacks of a master: each kind of name or address under which the list has all the other masters. */
+/** Returns the entries to add to NO_PROXY: one for each kind of name under which it lists all other masters. */
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
   const staying = establishedMasters(change);
   const masters = Object.keys(Object.keys(staying).length > 0 ? staying : leavingAs(change, "master"));
@@ -102,17 +102,17 @@ export function noProxyItems(items: readonly string[], name: string, change: Cha
   return [...new Set(lacking)];
 }
 
-/** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
+/** True once the last step of the return is done. Later changes to the host or Node are the administrator's. */
 export const isNodeRestored = (name: string, { cluster }: World, change: Change): boolean =>
   ifReachable(cluster)?.nodes.some(
     (node) => node.name === name && node.returned === (returningHosts(change)[name]?.left ?? ""),
   ) === true;
 
 /**
- * The newest copy that has the hosts, byte for byte, if nothing else has changed since. Otherwise their lines are put
- * into the present text where those around them still fit; and where they do not, the text stays as it is.
+ * Undoes a retirement's edit with the newest copy that lists the hosts. Returns that copy if nothing else has changed
+ * since. Otherwise it patches the lines into the current text, or returns that text if the patch fails.
  * @param copies the newest first
- * @param without the retirement's edit
+ * @param without applies the retirement's edit
  */
 export function undoByCopy(present: string, copies: readonly string[], without: (text: string) => string): string {
   if (without(present) !== present) return present;
@@ -127,24 +127,23 @@ export function undoByCopy(present: string, copies: readonly string[], without: 
   return present;
 }
 
-/** The copies that earlier runs kept of a file, the newest first. @throws Unanswered if they could not be read */
+/** Returns the copies of a file that earlier runs kept, newest first. @throws FactsUnavailable if unreadable */
 export function keptTextsOf(host: string, path: string, { forReturn }: World): readonly string[] {
   const kept = forReturn?.kept[host];
   if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
   throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
 }
 
-/** How returning masters are put back into one kind of list. `add` is for what no kept copy restores. */
+/** Edits one kind of list for returning masters. `add` is used if no kept copy restores the entry. */
 export interface ListReturn extends ListEditor {
-  /** The list, for the step's title. */
+  /** The name of the list, for the step's title. */
   readonly where: string;
-  /** The list has the hosts with this role. */
   readonly role: "master" | "etcd";
-  /** Applied to the file and to its copies first. */
+  /** An edit that is first applied to the file and to its copies. */
   readonly prepare?: (text: string) => string;
 }
 
-/** The edit that puts the returning masters back into another host's file; undefined if it has them. */
+/** Plans the edit that adds the returning masters to another host's file. Undefined if none is needed. */
 export function listReturnStep(
   host: string,
   file: FileFacts | undefined,
@@ -163,23 +162,23 @@ export function listReturnStep(
   return edit && fileEditStep(host, edit, title, []);
 }
 
-/** What is needed to update a returning master's own lists, which have missed every change since it left. */
+/** The input for updating a returning master's own lists, which have missed every change since it left. */
 export interface OwnLists {
   readonly name: string;
-  /** A master that stays, whose lists are current. */
+  /** A remaining master whose lists are up to date. */
   readonly peer: string;
   readonly world: World;
-  /** With the returning masters among those that stay. */
+  /** The change in which the returning masters count as staying hosts. */
   readonly change: Change;
 }
 
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
-/** The peer's URLs of members that the list lacks, and the list's hosts that neither have a member nor are the peer's. */
+/** Compares etcd URLs with the peer's. `lacking` has the missing members, and `stale` the non-members to remove. */
 export function urlDifferences(own: readonly string[], theirs: readonly string[], { name, change }: OwnLists) {
   const members = Object.keys(hostsOfStayingMembers(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
-  // a list without any member leads to etcd in a way of its own
+  // A list without any member reaches etcd in another way, so it is not compared.
   if (![own, theirs].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
     return { lacking: [], stale: [] };
   const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));

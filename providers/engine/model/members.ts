@@ -1,4 +1,4 @@
-/** Who is who in etcd: declared hosts and live members. */
+/** Matches declared hosts with the members of etcd. */
 import { type MemberAddress, isSurvey, revisionOf } from "../../cluster/etcd/member-survey.ts";
 import type { ObservedMember, RemovalQuestion } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
@@ -14,7 +14,7 @@ import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } fr
 import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "./identity.ts";
 import type { Change, World } from "./world.ts";
 
-/** Whom to ask: every declared host whose member is listed and has started. */
+/** Returns the members whose status is queried: those of declared hosts that are listed and have started. */
 export function membersToSurvey(world: World, change: Change): Record<string, MemberAddress> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
@@ -24,7 +24,7 @@ export function membersToSurvey(world: World, change: Change): Record<string, Me
   });
 }
 
-/** The etcd facts of the first staying host whose member is healthy, in the declared order. */
+/** Returns the etcd facts of the first staying host, in the declared order, whose member is healthy. */
 export function stayingEtcd(world: World, change: Change): { host: string; etcd: EtcdFacts } | undefined {
   for (const host of Object.keys(stayingAs(change, "etcd"))) {
     const facts = world.hosts[host];
@@ -33,7 +33,7 @@ export function stayingEtcd(world: World, change: Change): { host: string; etcd:
   return undefined;
 }
 
-/** Every member that fits a host: by the exact host of its peer URL first, then by name. */
+/** Finds the members that match a host by the host part of a peer URL or, if there are none, by name. */
 export function matchingMembers(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
   const identity = identityOf(name, change);
   const byUrl = members.filter((member) =>
@@ -42,7 +42,7 @@ export function matchingMembers(name: string, change: KnownHosts, members: reado
   return byUrl.length > 0 ? byUrl : members.filter((member) => [name, ...identity.addresses].includes(member.name));
 }
 
-/** The member of a host. @throws Refusal when two members fit */
+/** @throws Refusal if several members match the host */
 export function memberOfHost(
   name: string,
   change: KnownHosts,
@@ -58,13 +58,12 @@ export function memberOfHost(
   return fitting[0];
 }
 
-/** Whether etcd lists a member of the host. @returns undefined when etcd cannot be asked */
+/** Checks whether etcd lists a member for the host. Returns undefined if etcd could not be queried. */
 export function hasMember(name: string, world: World, change: Change): boolean | undefined {
   const view = stayingEtcd(world, change);
   return view && matchingMembers(name, change, view.etcd.members).length > 0;
 }
 
-/** The members of the staying hosts, by host name. */
 export function stayingMembers(world: World, change: Change): Record<string, { id: string; peerURL: string }> {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   return mapValues(hostsOfStayingMembers(change), (_address, name) => {
@@ -73,7 +72,7 @@ export function stayingMembers(world: World, change: Change): Record<string, { i
   });
 }
 
-/** Every member under its host's declared name, or else its own, with the health that its host reports. */
+/** Returns every member with the health that its host reports, under the host's declared name if there is one. */
 export function observedMembers(world: World, change: Change, etcd: EtcdFacts): ObservedMember[] {
   const hosts = hostsOfMembers(change);
   const nameOf = new Map(
@@ -97,13 +96,13 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       learner: member.learner,
       alarms: etcd.alarms.filter((alarm) => alarm.memberId === member.id).map((alarm) => alarm.alarm),
       version: versionOf(status ?? (isReachable(facts) ? facts.etcd?.status : undefined)),
-      // only the survey asks all members at one moment; on a busy cluster other revisions cannot be compared
+      // Only the survey queries all members at once. On a busy cluster, other revisions are not comparable.
       revision: revisionOf(status),
     };
   });
 }
 
-/** What a change asks of these members. */
+/** Builds the input for the check of whether the leaving members may be removed. */
 export const removalQuestion = (members: readonly ObservedMember[], change: Change): RemovalQuestion => ({
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),
@@ -113,6 +112,6 @@ export const removalQuestion = (members: readonly ObservedMember[], change: Chan
 
 const hasMemberOut = ({ settings }: Change): boolean => mastersWithoutEtcd(settings).length > 0;
 
-/** Empty when it is no version. */
+/** Returns an empty string if the value does not look like a version. */
 const versionOf = (status: EndpointStatus | undefined): string =>
   /^\d+\.\d+[\w.+-]{0,40}$/.test(status?.version ?? "") ? (status?.version ?? "") : "";

@@ -1,4 +1,4 @@
-/** How a change with leaving nodes looks to the resources that act. */
+/** Adds the leaving nodes to a change's leaving hosts, or removes them, depending on what a resource needs. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
 import { withHostNames, withLeaving } from "./change-edits.ts";
@@ -17,13 +17,12 @@ export const leavingNodeNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeavingNode = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingNodes(change), name);
 
-/** The change with the nodes among the hosts that leave, in the role `node` alone. */
+/** Adds the leaving nodes to the leaving hosts, with only the role `node`. */
 export const withLeavingNodes = <T extends KnownHosts>(change: T): T =>
   hasOperation(change, "nodeRemoval")
     ? withLeaving(change, { ...leavingHosts(change), ...leavingNodes(change) })
     : change;
 
-/** The change as the control plane sees it. */
 export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
   hasOperation(change, "nodeRemoval")
     ? withLeaving(
@@ -32,7 +31,7 @@ export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
       )
     : change;
 
-/** The change with these names of hosts, and with those that the leaving nodes had. */
+/** Sets the hosts' other names, and adds the recorded names of the leaving nodes. */
 export const withNamesOfNodes = <T extends KnownHosts>(change: T, called: Readonly<Record<string, HostNames>>): T =>
   withHostNames(change, {
     ...called,

@@ -1,4 +1,4 @@
-/** Which references to a leaving host the resources of this change will remove. */
+/** Finds the references to a leaving host that the resources will remove in this change. */
 import { linesNaming } from "../../cluster/host/patterns.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -6,14 +6,13 @@ import { editsOfStep } from "../pages/steps.ts";
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
-/** The steps of each removal plan, with the type of its resource. */
 export type RemovalSteps = readonly { type: string; steps: readonly Step[] }[];
 
-/** A plan that is refused has no steps. */
+/** A refused plan counts as having no steps. */
 export const planRemovals = (world: World, change: Change): RemovalSteps =>
   change.removals.map(({ type, plan }) => ({ type, steps: undefinedIfRefused(() => plan(world, change)) ?? [] }));
 
-/** The resource that edits a file, and the lines that no longer match the pattern after its edit. */
+/** Finds the resource that edits a file, and the lines that no longer match the pattern after that edit. */
 export function plannedRemoval(
   plans: RemovalSteps,
   host: string,
@@ -36,6 +35,6 @@ function removedLines({ before, after }: FileReplacement, pattern: string): numb
     if (still >= 0) kept.splice(still, 1);
     return still < 0;
   });
-  // each line that was edited and still names the host counts as not removed
+  // An edited line that still refers to the host does not count as removed.
   return changed.slice(kept.length);
 }

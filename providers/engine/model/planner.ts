@@ -1,4 +1,4 @@
-/** What planners share: the facts that a plan cannot do without, and edits of files on hosts. */
+/** Helpers for planners: access to required facts, and edits of files on hosts. */
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
@@ -19,7 +19,7 @@ import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcknowledgedGone } from "./world.ts";
 
-/** Runs a pure editor on a host's file, and puts host and path in front of its refusal. */
+/** Applies a pure editor to a host's file. If the editor refuses, the host and path are added to the message. */
 export function editOfHostFile(
   host: string,
   file: FileFacts,
@@ -44,24 +44,24 @@ export const fileEditStep = (
 
 /** Edits one kind of list in a file, for retirements, adoptions and returns. */
 export interface ListEditor {
-  /** Adds a host unless it is there. */
+  /** Adds a host unless it is already listed. */
   readonly add: (text: string, name: string) => string;
   readonly drop: (text: string, name: string) => { readonly text: string; readonly dropped: readonly unknown[] };
 }
 
 export interface ListEdit extends ListEditor {
-  /** The hosts that the list is to have from now on. */
+  /** The hosts to add to the list. */
   readonly coming: readonly string[];
 }
 
 export interface EditedList {
   readonly edit: FileReplacement;
   readonly added: readonly string[];
-  /** A file may change without naming any host that leaves. */
+  /** May be empty, because a file can change without listing any leaving host. */
   readonly dropped: readonly string[];
 }
 
-/** Puts the coming hosts into a file, then takes the leaving ones out; undefined where that changes nothing. */
+/** Adds the incoming hosts to a file, then removes the leaving hosts. Undefined if the file does not change. */
 export function editedList(
   host: string,
   file: FileFacts,
@@ -86,14 +86,14 @@ export function editedList(
   return edit && { edit, added, dropped };
 }
 
-/** `put master-4 into NO_PROXY, take master-1 out`. */
+/** Example: `put master-4 into NO_PROXY, take master-1 out`. */
 export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
   [
     ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${list}`]),
     ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${list}` : ""}`]),
   ].join(", ");
 
-/** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
+/** @throws FactsUnavailable if the host could not be queried, so that no plan is based on a guess */
 function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
   throw new FactsUnavailable(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, {
@@ -103,7 +103,7 @@ function answeredFacts<T extends object>(name: string, facts: T | Unreachable | 
 
 export const requireMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
 
-/** Undefined for a silent host that is acknowledged as gone, or out of the cluster: its Node, or else its member. */
+/** Undefined for an unreachable host that is acknowledged as gone, or whose Node (or else member) is removed. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
@@ -135,30 +135,29 @@ export const usesFlannel = ({ hosts }: Pick<World, "hosts">): boolean =>
 
 export const noHostLeaves = (change: Change): boolean => leavingHostNames(change).length === 0;
 
-/** No host leaves, comes back or is completed after its scale-up, and no member joins. */
 export const hasNoOperations = (change: Change): boolean =>
   noHostLeaves(change) &&
   [...rejoiningMasters(change), ...adoptedMasters(change)].length === 0 &&
   !hasOperation(change, "return");
 
-/** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
+/** True if no host has ever left and none is changing now, so no service has an edited file to reload. */
 export const noHostEverLeft = (change: Change): boolean =>
   hasNoOperations(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
 
-/** Plans that do not ask what runs on the leaving hosts themselves. */
+/** Returns the removal plans that do not depend on what is running on the leaving hosts. */
 export const clusterPlans = (change: Change): Planner[] =>
   change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
 
-/** An edit that takes no leaving host out, such as one of `masterCount` alone. */
+/** True for an edit that removes no leaving host, such as one that only changes `masterCount`. */
 const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
 
-/** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
+/** Checks, without contacting them, whether the cluster still refers to the leaving hosts. True if unknown. */
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
     const steps = undefinedIfRefused(() =>
       plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
     );
-    // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
+    // An administrator may have disabled the server, and a pending restart means that the file is clean already.
     return (
       steps === undefined ||
       steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !isForOthers(step))

@@ -1,4 +1,4 @@
-/** Where the hosts of a change stand in the pools of a haproxy. */
+/** Finds the hosts of a change in a haproxy's pools, checks whether they are in service, and configures its probe. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { BalancerProbe } from "../../cluster/haproxy/probe.ts";
 import {
@@ -30,7 +30,7 @@ import { leavingNodeNames } from "./nodes.ts";
 import { requireBalancerFacts, hasNoOperations } from "./planner.ts";
 import type { Change, World } from "./world.ts";
 
-/** A host as this load balancer knows it: a name counts when all that it resolves to there is the host's own. */
+/** Adds the host's names and addresses on this load balancer. An alias must resolve only to the host's addresses. */
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
   const { addresses, ...known } = identityOf(name, change);
   const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
@@ -40,7 +40,7 @@ export function identityAtBalancer(facts: BalancerFacts, name: string, change: K
   return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };
 }
 
-/** The sections acknowledged by `lone-server`: the host stays in them during its restart. */
+/** Returns the sections acknowledged with `lone-server`, in which the host stays enabled during its restart. */
 export const acknowledgedSections = (
   facts: BalancerFacts,
   node: HostIdentity,
@@ -52,7 +52,6 @@ export const acknowledgedSections = (
     leavingMasters(change).map((name) => identityAtBalancer(facts, name, change)),
   ).filter((section) => change.settings.acknowledge.includes(loneServerRisk(backendOf(section))));
 
-/** From the configuration. */
 export const balancerProbeOptions = (
   entry: HaproxySettings,
   change: KnownHosts,
@@ -69,7 +68,7 @@ export const balancerProbeOptions = (
 
 export const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, server });
 
-/** Each pool in which a leaving node is UP, with the servers that stay there and are UP. */
+/** Returns each pool in which a leaving node is UP, with the pool's remaining servers that are UP. */
 export function serversBesideNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
   const linesOf = (names: readonly string[]): FileEntry[] =>
     names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
@@ -91,8 +90,8 @@ export function serversBesideNodes(facts: BalancerFacts, change: Change): { sect
 }
 
 /**
- * Are the host's servers out of service, by our mark in the files or at run time?
- * @param byMark ignore the state at run time, which may be an administrator's doing
+ * Checks whether the host's servers are disabled, by this program's mark in the files or at run time.
+ * @param onlyMarked ignores the runtime state, which an administrator may have set
  */
 export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
   const facts = requireBalancerFacts(world, change, balancer);
@@ -102,7 +101,7 @@ export function isOutOfPool(world: World, change: Change, balancer: string, name
   );
 }
 
-/** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
+/** Returns a message for each remaining master that is disabled in a pool, such as after a failed restart. */
 export const mastersOutOfPools = (world: World, change: Change): string[] =>
   stayingMasters(change).flatMap((host) => {
     const out = haproxyNames(change).filter((name) =>

@@ -1,10 +1,10 @@
-/** Decides from the hosts' facts whether a step whose answer was lost is done. */
+/** Decides from the hosts' facts whether a step took effect after the response to its command was lost. */
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { isReachable } from "../../formats/facts.ts";
 import type { Step } from "./step.ts";
 import type { World } from "./world.ts";
 
-/** Does a plan that was made since still have this step? Titles may differ. */
+/** Checks whether a newer plan still has this step. Titles are not compared, because they may differ. */
 export const isStillDue = (step: Step, due: readonly Step[]): boolean =>
   due.some((other) => subjectOf(other) === subjectOf(step));
 
@@ -21,12 +21,12 @@ function subjectOf(step: Step): string {
     "authority" in step ? step.authority : "",
     "workload" in step ? step.workload : "",
     "unit" in step ? step.unit : "",
-    // a load balancer may get a master in one step, and lose another in the next
+    // One step may add a master to a load balancer, and the next step may remove another.
     step.do === "balance" && step.gone.length > 0,
   ]);
 }
 
-/** What is wrong on a master; being unreachable counts as a fault. */
+/** Runs a check on a master's facts. An unreachable master counts as a fault. */
 export function faultOnMaster(
   world: World,
   host: string,

@@ -1,4 +1,4 @@
-/** Why a running API has to restart. */
+/** Checks whether a running API must be restarted, and finds the masters whose restart is postponed. */
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
@@ -12,24 +12,23 @@ import { noHostEverLeft } from "./planner.ts";
 import { afterReturn, asJoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
 
-/** In seconds since the epoch; undefined if the API does not run, or its start is unknown. */
+/** In seconds since the epoch. Undefined if the API is not running, or its start time is unknown. */
 const apiStartOf = ({ listeners, apiPort }: MasterFacts): number | undefined =>
   listeners.find(({ port, since }) => port === apiPort && since > 0)?.since;
 
 export const isApiOlderThanConfig = (facts: MasterFacts): boolean =>
   (apiStartOf(facts) ?? Infinity) <= facts.configChanged;
 
-/** The start of a process is known to about a second. */
+/** The start time of a process is only accurate to about a second. */
 const clockTolerance = 2;
 
-/** An interrupted run has edited the manifest, so the kubelet may stop this API at any moment. */
+/** True if an interrupted run has edited the manifest, so the kubelet may stop this API at any moment. */
 export const isRestartUnderWay = (facts: MasterFacts): boolean =>
   (apiStartOf(facts) ?? Infinity) + clockTolerance < (facts.restartRequested ?? 0);
 
 /**
- * A running API never learns a new etcd endpoint. If it knows no more members than etcd may lose, a failure that etcd
- * survives can cut it off.
- * @param isEdited this run adds members to its configuration
+ * A running API never picks up new etcd endpoints. If it knows no more members than etcd can lose, a failure that etcd
+ * survives can still cut the API off. `isEdited` means that this run adds members to its configuration.
  */
 export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
   const configured = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
@@ -40,11 +39,11 @@ export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited:
   const after = hasOperation(change, "return") ? asJoining(change) : change;
   const members = Object.keys(hostsOfStayingMembers(after)).map((name) => identityOf(name, after));
   const known = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
-  // a list without any member leads to etcd in a way of its own, such as through a proxy
+  // A list without any member reaches etcd in another way, such as through a proxy.
   return known > 0 && known <= faultTolerance(members.length);
 }
 
-/** A return does not finish a pending restart. These masters are restarted by the run after it. */
+/** A return does not perform a pending restart, so these masters are restarted by the next run. */
 export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now" && !noHostEverLeft(afterReturn(change))
     ? stayingMasters(change).filter((host) => {
@@ -53,7 +52,7 @@ export const mastersRestartedAfterReturn = (world: World, change: Change): strin
       })
     : [];
 
-/** Masters whose APIs still use a list that includes a removed host, because `restart` is `later`. */
+/** Returns the masters whose running APIs still list a removed host, because `restart` is `later`. */
 export function mastersAwaitingRestart(world: World, change: Change): string[] {
   if (change.settings.restart === "now") return [];
   const now = { ...change, settings: { ...change.settings, restart: "now" as const } };

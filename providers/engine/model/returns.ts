@@ -1,4 +1,4 @@
-/** How a change looks once its returning masters are back. */
+/** Derives the changes and facts that apply during and after a master's return, including a replaced machine's. */
 import type { ArchivedCredentials, MasterArchive } from "../../cluster/master/return-facts.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
@@ -8,31 +8,30 @@ import { returningHosts, returningMasters, stayingHosts } from "./change-hosts.t
 import { stayingEtcd } from "./members.ts";
 import type { Change, World } from "./world.ts";
 
-/** `on 2026-12-01`, or `earlier`. */
+/** Returns `on 2026-12-01`, or `earlier` if the time is unknown. */
 export const retiredWhen = (left = "0"): string =>
   left === "0" ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
 
-/** The change once they are back. */
+/** Returns the change in which the returning masters are ordinary staying masters. */
 export function afterReturn(change: Change): Change {
   const back = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
   return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...back });
 }
 
-/** The change in which they are masters that stay, and whose members are joined again. */
+/** Like `afterReturn`, but the members of those masters still have to rejoin etcd. */
 export const asJoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
 
-/** The archive that is still to be put back there. */
+/** Returns the archive that still has to be restored on this host. */
 export const pendingArchive = (name: string, { forReturn }: World): MasterArchive | undefined =>
   ifKnown(forReturn?.archives?.[name]);
 
-/** The old machine's member, while etcd lists it. */
+/** Returns the id of the old machine's etcd member, as long as etcd lists it. */
 export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
   const lost = returningHosts(change)[name]?.lostMember;
   return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lost)?.id;
 }
 
-/** The world once that member is removed. */
 export function withoutLostMember(name: string, world: World, change: Change): World {
   const lost = lostMemberOf(name, world, change);
   if (lost === undefined) return world;
@@ -44,11 +43,11 @@ export function withoutLostMember(name: string, world: World, change: Change): W
   return { ...world, hosts };
 }
 
-/** The change in which that member leaves. A new one takes its place, so how many are left is no risk. */
+/** Returns the change that removes the old machine's member. It is replaced, so risks about size are accepted. */
 export function losingMember(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
   const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));
-  // a half-retired master that returns in the same run still has its member, which counts for the quorum
+  // A half-retired master that returns in the same run still has its member, which counts for the quorum.
   const halfRetired = mapValues(returningHosts(change), ({ address, roles, wasOut }) =>
     wasOut ? undefined : { address, roles },
   );
@@ -59,6 +58,6 @@ export function losingMember(name: string, change: Change): Change {
 export const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
   ifKnown(forReturn?.credentials[name]);
 
-/** As it is, or as it will be once it is put back. */
+/** Returns the host's master-config.yaml or, if it is missing, the archived one that will be restored. */
 export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>
   ifReachable(world.hosts[name])?.files.masterConfig ?? missingCredentials(name, world)?.masterConfig;

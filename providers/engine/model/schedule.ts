@@ -1,19 +1,18 @@
-/** In which order the steps of a plan are carried out, and which of them beside each other. */
+/** Decides the order of a plan's steps, and which of them run in parallel. */
 import type { Step } from "./step.ts";
 
-/** Chains of steps that may run side by side; the next stage waits for all of them. */
+/** Chains of steps that may run in parallel. The next stage waits for all of them. */
 export interface ScheduleStage {
   readonly chains: readonly (readonly Step[])[];
-  /** How many chains run at the same time, at most. */
+  /** The maximum number of chains that run at the same time. */
   readonly atOnce: number;
-  /** Each chain is that of one host; where it fails, the host is left behind and the other chains go on. */
+  /** True if each chain is for one host, and a failure only leaves that host for the next run. */
   readonly apart: boolean;
 }
 
 /**
- * Puts the steps into stages, keeping each host's order. Backups share a stage, and so do steps that go `apart` and
- * those of one wave; one that goes `beside` joins the stage before it; every other step is a stage of its own.
- * @param atOnce the most hosts that go apart at the same time
+ * Groups the steps into stages, keeping each host's order. Backups share a stage, as do `apart` steps and the steps of
+ * one wave. A `beside` step joins the previous stage. `atOnce` limits how many hosts run `apart` steps at once.
  */
 export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStage[] {
   const stages: { chains: Step[][]; atOnce: number; apart: boolean }[] = [];

@@ -7,18 +7,18 @@ import { identityOf } from "./identity.ts";
 import { isLeavingNode } from "./nodes.ts";
 import type { Change, World } from "./world.ts";
 
-/** It only leaves etcd, and is declared as something else or is a Node. */
+/** True if the host only leaves etcd, and is declared in another role or has a Node. */
 export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
   !leavesAs(name, change, "master", "node") &&
   (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
 
-/** What is looked for, of each leaving host that is still visited. */
+/** Returns the search patterns for each leaving host that is still queried. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
   const { settings } = change;
   const others = Object.fromEntries(
     Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
   );
-  // a node that keeps its etcd member or its load balancer is still named rightly
+  // References to a node that keeps its etcd member or its load balancer are still correct.
   return Object.keys(leavingAs(change, "master", "etcd", "node"))
     .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
     .map((name) => {

@@ -1,4 +1,4 @@
-/** Facts that earlier resources of a run hand to later ones. Outputs cannot carry them: a preview has none. */
+/** Facts that earlier resources of a run pass to later ones. Outputs cannot be used, because a preview has none. */
 import type { ClusterBefore } from "../../cluster/api/facts.ts";
 import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
 import type { Decision } from "../ledger/decision.ts";
@@ -7,17 +7,17 @@ import type { RememberedHosts } from "./world.ts";
 export interface SharedFacts {
   /** Undefined until Preflight has decided. */
   readonly decision: Decision | undefined;
-  /** A resource has left a host behind for the next run. */
+  /** True if a resource has left a host for the next run. */
   readonly hasLeftBehind: boolean;
-  /** Who the hosts were at the last `up`. */
+  /** The identities of the hosts at the last `up`. */
   readonly known: RememberedHosts;
-  /** Where server lines stand or stood, for each load balancer. */
+  /** The current or former positions of the server lines, by load balancer. */
   readonly lines: Readonly<Record<string, KnownLines>>;
-  /** The cluster as it was seen first. */
+  /** The cluster's state when this run first queried it. */
   readonly before: ClusterBefore;
-  /** Node → when its kubelet had been heard last, as the cluster told it after the last restart of API or flanneld. */
+  /** The time of each Node's last kubelet heartbeat, as read after the last restart of an API or flanneld. */
   readonly heard: Readonly<Record<string, number>>;
-  /** Resources that were checked, by their labels. */
+  /** The labels of the resources that have been checked. */
   readonly checked: readonly string[];
 }
 

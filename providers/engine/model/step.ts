@@ -1,36 +1,33 @@
-/** The plan as data. Each resource adds its kinds of steps to `Steps`, at the top of its `plan.ts`. */
+/** A plan is a list of steps. Each resource adds its kinds of steps to `Steps`, at the top of its `plan.ts`. */
 import type { FileReplacement } from "../../formats/facts.ts";
 
-/** The fields of each kind of step, by its name. */
 export interface Steps {
-  /** A file is replaced as a whole. */
+  /** Replaces a whole file. */
   edit: { readonly edit: FileReplacement };
 }
 
 export interface ShownStep {
-  /** Where it acts; `this machine` for local files. */
+  /** The host that the step acts on, or `this machine` for local files. */
   readonly host: string;
-  /** One sentence for people, without the host. */
+  /** A one-sentence description, without the host's name. */
   readonly title: string;
-  /** What will be run, as far as it is known beforehand. */
+  /** The commands that will be run, as far as they are known in advance. */
   readonly commands?: readonly string[];
-  /** Remarks for the reader of the plan, one sentence each. */
   readonly notes?: readonly string[];
-  /** Its host is worked on beside others; if the step fails, that host is left behind and the run goes on. */
+  /** Runs in parallel with other hosts. If the step fails, its host is left for the next run and this run continues. */
   readonly apart?: true;
-  /** It is skipped if a host of its plan was left behind. */
+  /** Skips the step if any host of the plan was left for the next run. */
   readonly needsAllHosts?: true;
-  /** Its node is drained beside the others of that wave; if it fails, the other nodes are drained all the same. */
+  /** Nodes of the same wave are drained in parallel. If one drain fails, the other nodes are still drained. */
   readonly wave?: { readonly number: number; readonly node: string };
-  /** It begins together with the step before it. */
+  /** Starts the step in parallel with the previous step. */
   readonly beside?: true;
-  /** Its line on the page of a plan, where its resource has several. */
+  /** Selects the step's line in the plan summary, if its resource has several lines. */
   readonly line?: string;
-  /** Leaving hosts that it takes out of a file. */
+  /** The leaving hosts that the step removes from a file. */
   readonly takesOut?: readonly string[];
 }
 
-/** A step of the named kind; without a name, of any. */
 export type Step<Name extends keyof Steps = keyof Steps> = {
   [N in Name]: ShownStep & { readonly do: N } & Steps[N];
 }[Name];

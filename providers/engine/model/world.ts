@@ -1,4 +1,4 @@
-/** The facts and the wanted change: all that a plan may know. */
+/** The two inputs of every plan: the facts (World) and the requested change (Change). */
 import type { CapacityFacts } from "../../cluster/api/capacity-facts.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
@@ -25,59 +25,57 @@ import type { OutputsAfterReturn } from "./inputs.ts";
 import { isLeavingNode } from "./nodes.ts";
 import type { Step } from "./step.ts";
 
-/** All facts, as of one moment. */
+/** All facts at one point in time. An optional field is undefined if it was not requested or is not needed. */
 export interface World {
-  /** Masters, hosts of etcd, and the nodes that leave. */
+  /** The masters, the etcd hosts and the leaving nodes. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
   readonly balancers: Readonly<Record<string, BalancerFacts | Unreachable>>;
-  /** The declared nodes; empty where they do not matter to the change. */
+  /** The declared nodes. Empty if the change does not affect them. */
   readonly nodes: Readonly<Record<string, NodeFacts | Unreachable>>;
   readonly inventory: InventoryFacts | Unreachable;
   readonly cluster: ClusterFacts | Unreachable;
-  /** For unreachable leaving hosts: the certificate authorities in their verified archives, newest first. */
+  /** The CAs in the verified archives of each unreachable leaving host, newest first. */
   readonly archives?: Readonly<Record<string, readonly ArchivedCa[]>>;
-  /** PodDisruptionBudgets and what they may select on the hosts that leave. */
+  /** The PodDisruptionBudgets, and the pods on the leaving hosts that they may select. */
   readonly budgets?: PdbFacts | Unknown;
-  /** The cluster's volumes and their servers; absent when nobody asked, or nobody leaves. */
   readonly storage?: StorageFacts | Unknown;
-  /** The egress IPs of Nodes and projects; absent when nobody asked, or no host's are needed. */
+  /** The egress IPs of Nodes and projects. */
   readonly egress?: EgressFacts | Unknown;
-  /** The `sdn` pods; absent when nobody asked, or the cluster does not use OpenShift SDN. */
+  /** The `sdn` pods, if the cluster uses OpenShift SDN. */
   readonly sdn?: SdnFacts | Unknown;
-  /** What pods ask for and Nodes offer; absent when nobody asked, or nothing moves. */
+  /** The resource requests of pods and the capacity of Nodes, if any pods are evicted. */
   readonly room?: CapacityFacts | Unknown;
-  /** Where server lines stand or stood, as the run has learnt it: for each load balancer. */
+  /** The current or former positions of the server lines, by load balancer. */
   readonly knownLines?: Readonly<Record<string, KnownLines>>;
-  /** Who still names the hosts that leave; absent when nobody asked, or nobody leaves. */
+  /** The places that still refer to the leaving hosts. */
   readonly leftovers?: Leftovers;
-  /** /etc/hosts on the declared hosts; absent when nobody asked, or no cleanup is due. */
+  /** /etc/hosts on the declared hosts, if a cleanup is due. */
   readonly hostsCleanup?: HostsCleanupFacts;
-  /** Those files that may lack a returning master's entries; absent when nobody asked, or none was cleaned up. */
+  /** The /etc/hosts files from which a cleanup may have deleted a returning master's entries. */
   readonly hostsRestore?: Readonly<Record<string, RestorableHostsFile | Unreachable>>;
-  /** The status of all etcd members at one moment; absent when nobody asked, or no member is to be removed. */
+  /** The status of all etcd members, queried at the same moment, if a member is to be removed. */
   readonly survey?: MemberSurvey | Unknown;
-  /** What Ansible itself says of the inventory's planned edit; absent when nobody asked, or there is none. */
+  /** The result of checking the inventory's planned edit with `ansible-inventory`. */
   readonly ansible?: AnsibleAnswer;
-  /** Facts about undeclared masters; absent when nobody asked, or there are none. */
+  /** Facts about masters that are not declared. */
   readonly undeclared?: UndeclaredFacts;
-  /** What masters that come back need; absent when nobody asked, or none does. */
   readonly forReturn?: ReturnFacts;
-  /** What the masters are compared by; absent when nobody asked, or no master is to return. */
+  /** The properties by which a returning master is compared with the other masters. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   /** Facts about the machine that runs pulumi. */
   readonly local: LocalFacts;
 }
 
 export interface LocalFacts {
-  /** Bytes free where the off-host copies go; undefined when that cannot be told. */
+  /** The free bytes in the local backup folder. Undefined if unknown. */
   readonly freeForArchive: number | undefined;
-  /** Why nothing can be encrypted to the key of `backup.encrypt`; undefined when it can, or need not. */
+  /** The reason why the key in `backup.encrypt` is unusable, if it is. */
   readonly keyFlaw: string | undefined;
-  /** Why the drill of `backup.drill` cannot be done here. */
+  /** The reason why the test restore of `backup.drill` cannot run on this machine. */
   readonly drillFlaw?: string;
 }
 
-/** Facts that are only read for resources that ask for them. `allNodes` visits the nodes in any case; `nodes` only renews their facts. */
+/** Facts that are collected only on request. `allNodes` always queries the nodes, and `nodes` only refreshes them. */
 export type ExtraFacts =
   | "leftovers"
   | "hostsCleanup"
@@ -98,7 +96,7 @@ export type ExtraFacts =
   | "forReturn"
   | "profiles";
 
-/** Collects other extra facts of the same moment, or takes them from the cache. */
+/** Collects other extra facts for the same World, or takes them from the cache. */
 export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;
 
 /** What a run does to each host. It is derived from the ledger: see `changeOf`. */
@@ -106,15 +104,13 @@ export interface Change extends KnownHosts {
   /** The ids of the operations that this change works on. */
   readonly finishes?: readonly string[];
   readonly settings: Settings;
-  /** The removal plans of all resources, in the chain's order. */
   readonly removals: readonly RemovalPlan[];
   readonly planners: SharedPlanners;
 }
 
-/** The part of a change that does not depend on the ledger. */
 export type ChangeBasis = Pick<Change, "settings" | "removals" | "planners">;
 
-/** What the checks and MasterReturn need from other resources. The chain supplies it, so that they import none. */
+/** The planners that checks and MasterReturn use. The chain supplies them, so that no resource imports another. */
 export interface SharedPlanners {
   readonly masterConfig: Planner;
   readonly flannel: Planner;
@@ -123,35 +119,32 @@ export interface SharedPlanners {
   readonly inventoryReturn: Planner;
   /** Explains why missing masters cannot be added to the inventory. */
   readonly inventoryNotes: (world: World, change: Change) => string[];
-  /** The other resources' parts in a return. */
+  /** The plans that the other resources contribute to a return. */
   readonly returnParts: Readonly<
     Record<"hostsFile" | "etcdConf" | "masterConfig" | "flannel" | "pools" | "restarts", Planner>
   >;
-  /** The outputs of the resources before MasterReturn, as they are once the masters are back. */
+  /** Computes the outputs that the resources before MasterReturn will have after the return. */
   readonly outputsAfterReturn: (world: World, change: Change) => Partial<OutputsAfterReturn>;
 }
 
-/** Computes the steps that are still to be done. */
 export type Planner = (world: World, change: Change) => Step[];
 
 /**
- * Where a host that the cluster no longer knows is still named as a master: among the API's server lines, or in the
- * inventory's groups of masters. Anywhere else its name and address may be another host's by now.
+ * The places where a host that has left the cluster may still be listed as a master: haproxy's API server lines, or the
+ * inventory's master groups. Anywhere else, its name and address may belong to another host by now.
  */
 export type RemainingReference = "server" | "group";
 
-/** The plan by which a resource removes the traces of leaving hosts. */
 export interface RemovalPlan {
-  /** The resource's type. */
   readonly type: string;
-  /** Traces on the leaving host vanish with it; traces in the cluster stay until they are removed. */
+  /** Where the traces are. Those on the leaving host disappear with it, but those in the cluster must be removed. */
   readonly from: "the cluster" | "the host";
-  /** A host that the cluster no longer knows is removed by this plan only while it has this foothold. */
+  /** If the host has already left the cluster, this plan applies only while the host has this reference. */
   readonly foothold?: RemainingReference;
   readonly plan: Planner;
 }
 
-/** A leaving host that cannot be reached, and that an acknowledged risk says is gone: its own steps are skipped. */
+/** True if a leaving host is unreachable and acknowledged as gone. The steps on that host are then skipped. */
 export const isAcknowledgedGone = (name: string, world: World, change: Change): boolean =>
   !isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`);
 
@@ -160,8 +153,8 @@ export const cannotBeDrained = (name: string, world: World, change: Change): boo
   isAcknowledgedGone(name, world, change) &&
   !(isLeavingNode(name, change) && ifReachable(world.cluster)?.nodes.some((node) => node.name === name && node.ready));
 
-/** The risk that lets a run go on without a member that is to stay. */
+/** The risk that lets a run continue although a remaining etcd member is down. */
 export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
-/** Who the hosts were at the last `up`. */
+/** The identities of the hosts at the last `up`. */
 export type RememberedHosts = Readonly<Record<string, Identity>>;

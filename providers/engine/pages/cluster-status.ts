@@ -1,4 +1,4 @@
-/** How masters and etcd stand now, and will after the change, in one line. */
+/** Formats a one-line status of the masters and etcd, now and after the change. */
 import { type ObservedMember, quorumState as etcdStanding } from "../../cluster/etcd/quorum.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
@@ -19,7 +19,7 @@ import { isLeavingNode } from "../model/nodes.ts";
 import type { Change, World } from "../model/world.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
-/** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
+/** Example: `masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
   if (!hasOperation(change, "nodeRemoval")) return controlPlaneAfter(world, change, leaving);
   const { nodes, retired } = nodesInChange(world, change);
@@ -30,7 +30,7 @@ export function standingAfter(world: World, change: Change, leaving: readonly st
   return `nodes ${retired > 0 ? `${nodes} → ` : ""}${nodes - retired} · ${masters}`;
 }
 
-/** How many Nodes the cluster has besides those of its masters, and how many of them this change retires. */
+/** Counts the Nodes that are not masters, and how many of them this change retires. */
 export function nodesInChange(world: World, change: Change): { nodes: number; retired: number } {
   const masters = { ...allWithRole(change, "master"), ...returningHosts(change) };
   const nodes = (ifReachable(world.cluster)?.nodes ?? []).filter(
@@ -52,7 +52,7 @@ function controlPlaneAfter(world: World, change: Change, leaving: readonly strin
     ...etcd.filter(({ name }) => !isLeaving(name, change) && !joins.includes(name)),
     ...joins.map(() => ({ started: true, healthy: true, learner: false })),
   ];
-  // only healthy members count: a dead one has failed already
+  // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
   const [was, is] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
   const compared = was === is ? "as before" : `${mayFail(was)} before`;
   return `${masters} · etcd ${healthyOf(etcd)} healthy → ${after.length}: ${mayFail(is)} may fail, ${compared}`;

@@ -1,4 +1,4 @@
-/** A plan as a document with every detail, for programs and for whoever approves it. */
+/** The plan as a JSON document with every detail, for programs and for the person who approves it. */
 import { z } from "zod";
 import { withRole } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -83,7 +83,7 @@ export const planSchema = z
 export type PlanDocument = z.infer<typeof planSchema>;
 export type StepDocument = z.infer<typeof stepSchema>;
 
-/** `; undone by putting the line back`, or nothing. */
+/** Returns a suffix such as `; undone by putting the line back`, or an empty string. */
 export const wayBackIn = ({ goingBack }: PlanDocument): string => (goingBack === undefined ? "" : `; ${goingBack}`);
 
 export function planDocument(plan: Plan, made: Date): PlanDocument {

@@ -1,43 +1,41 @@
-/** What a run has done, at its end. */
+/** The summary that is shown at the end of a run. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { ownCommand } from "../../formats/text/own-command.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { pluralize, firstItems, labelledItems } from "./layout.ts";
 
 export interface RunEnd {
-  /** Names: who left by this run, who was adopted. */
   readonly retired: readonly string[];
   readonly adopted: readonly string[];
   readonly retiredNodes?: readonly string[];
-  /** Masters that were added to those of the stack. */
+  /** Masters that were added to an existing stack. */
   readonly added?: readonly string[];
-  /** Masters whose members left etcd, and those whose members joined it again. */
+  /** Masters whose members left etcd. `joined` has the masters whose members rejoined it. */
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
-  /** Retired masters that came back. */
   readonly returned?: readonly string[];
   readonly steps: number;
   readonly seconds: number;
-  /** How masters, etcd and load balancers stand now. */
+  /** The current status of the cluster, in one line. */
   readonly standing: string;
-  /** What is wrong with the masters, each with its fix. */
+  /** The faults of the masters, each with its fix. */
   readonly degraded?: readonly string[];
-  /** What works worse in the cluster than before the run. */
+  /** Problems that the cluster did not have before the run. */
   readonly troubles: readonly string[];
-  /** What steps have found that did not stop the run. */
+  /** Findings of steps that did not stop the run. */
   readonly notes?: readonly string[];
-  /** Folder of the copies, where this run has taken some. */
+  /** The folder of the backups, if this run has taken any. */
   readonly backups: string | undefined;
   readonly reports: readonly HostReport[];
-  /** Hosts that the next `up` does, with the reason. */
+  /** Hosts that were left for the next `up`, with the reason. */
   readonly leftBehind: Readonly<Record<string, string>>;
-  /** What must not be done with a host that left. */
+  /** Actions that must never be taken on a retired host. */
   readonly never: readonly string[];
-  /** What depends on the retired hosts. */
+  /** Descriptions of what depends on the retired hosts. */
   readonly dependents?: readonly string[];
 }
 
-/** So many items of a kind are shown; the others are only counted. */
+/** The maximum number of items that each list shows. Further items are only counted. */
 const mostShown = 2;
 
 export function endPage(end: RunEnd): string {
@@ -77,8 +75,7 @@ const inState = (names: readonly string[], state: string): string[] =>
 
 const reportHint = ownCommand("report");
 
-/** What it has found. */
+/** The result of the final verification of the cluster. */
 export interface ClusterProof {
-  /** One plain sentence each; empty: all is well. */
   readonly troubles: readonly string[];
 }

@@ -1,4 +1,4 @@
-/** What is left to do after the retirements of a run, in a few words. */
+/** The stored record of a retired host, and a short summary of the manual follow-up that it needs. */
 import type { CredentialHandling, RetiredAs, Rotation } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -10,13 +10,13 @@ export interface HostReport {
   readonly record: RetirementRecord;
 }
 
-/** The credentials that need more than a wipe of the disk. Records of earlier releases have no `handling`. */
+/** Returns the credentials that need more than a disk wipe. Records of earlier releases have no `handling`. */
 export const credentialsToHandle = ({ credentials }: RetirementRecord): KeptCredential[] =>
   credentials.filter(({ handling, rotation }) =>
     handling === undefined ? rotation !== "All of it" : handling !== "wipe",
   );
 
-/** Empty if nothing is left to do. */
+/** Returns an empty string if nothing is left to do. */
 export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const records = reports.map(({ record }) => record);
   const findings = reports.flatMap((report) => report.findings).filter(({ isHarmless }) => !isHarmless);
@@ -39,43 +39,43 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
   return tasks.length > 0 || !hasDisk ? tasks.join("; ") : "nothing but wiping the disk, if the host is not in use";
 }
 
-/** A credential on a retired host, as it is kept in the state: no key, no text of a file. */
+/** A credential on a retired host, as stored in the state. It never includes a key or a file's content. */
 export interface KeptCredential {
   readonly path: string;
   readonly what: string;
   readonly subject?: string;
-  /** ISO 8601; without one it has no end that is known. */
+  /** The expiry time in ISO 8601, if known. */
   readonly notAfter?: string;
-  /** Files in a folder. */
+  /** The number of files, if the path is a folder. */
   readonly files?: number;
-  /** Which rotation makes a copy of it worthless: a heading of docs/rotate.md. */
+  /** The rotation that invalidates any copy of this credential, as a heading of docs/rotate.md. */
   readonly rotation: Rotation;
-  /** Absent in the records of earlier releases. */
+  /** Undefined in the records of earlier releases. */
   readonly handling?: CredentialHandling;
-  /** Why a person must decide; only for `review`. */
+  /** The reason why a person must decide. Only set if `handling` is `review`. */
   readonly reason?: string;
 }
 
 export interface RetirementRecord {
-  /** ISO 8601. */
+  /** The time of the report, in ISO 8601. */
   readonly at: string;
   readonly reachable: boolean;
-  /** Why the host was not looked at, or what of it could not be told. */
+  /** The reason why the host was not inspected, or only in part. */
   readonly seen?: string;
-  /** Places that still name it, each with what to do. */
+  /** Places that still refer to the host, each with the action to take. */
   readonly stillNamed: readonly string[];
-  /** Leftovers that a resource should have removed. */
+  /** References to the host that a resource should have removed, but did not. */
   readonly notMended: readonly string[];
-  /** Where nobody could look. */
+  /** Places that could not be searched. */
   readonly notSwept: readonly string[];
-  /** Found there; of a host that cannot be reached, what must be assumed to be there. */
+  /** The credentials found on the host. If it is unreachable, those that must be assumed to be there. */
   readonly credentials: readonly KeptCredential[];
-  /** Commands for that host, in this order. */
+  /** The commands that destroy the credentials, to be run on the host in this order. */
   readonly destroy: readonly string[];
-  /** This run has destroyed what it may, and these are left. */
+  /** Set if this run has destroyed all that it was allowed to. `credentials` then lists the rest. */
   readonly destroyed?: true;
-  /** Absent: as a master. */
+  /** The role in which the host was retired. Undefined for a master. */
   readonly as?: RetiredAs;
-  /** What depended on the host when it was retired; absent if nothing did. */
+  /** Descriptions of what depended on the host when it was retired, if anything did. */
   readonly dependents?: readonly string[];
 }

@@ -1,12 +1,12 @@
-/** Text for a screen of 80 columns. */
+/** Lays out text for a terminal of 80 columns. */
 
-/** Columns that a page has: the engine indents it by four. */
+/** The width of a page. Pulumi indents it by four more columns. */
 export const pageColumns = 75;
 
-/** Words, and commands in backticks: these are never broken, so that they can be copied. */
+/** Splits text into words. A command in backticks stays in one piece, so that it can be copied. */
 const unbrokenPieces = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ?? [];
 
-/** Wraps between pieces; a piece that is longer than a line gets a line of its own. */
+/** A word or command that is longer than `width` gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const piece of unbrokenPieces(text)) {
@@ -17,7 +17,7 @@ export function wrapText(text: string, width: number): string[] {
   return lines;
 }
 
-/** The first lines; the last of them says that there is more. */
+/** Truncates to `limit` lines, and ends the last line with an ellipsis if any were dropped. */
 export function firstLines(lines: readonly string[], most: number, width: number): string[] {
   if (lines.length <= most) return [...lines];
   const last = unbrokenPieces(lines[most - 1] ?? "");
@@ -25,10 +25,7 @@ export function firstLines(lines: readonly string[], most: number, width: number
   return [...lines.slice(0, most - 1), [...last, "…"].join(" ")];
 }
 
-/**
- * Items under each other, behind a word in the margin. What is too long for its line begins further left.
- * @param most lines of an item
- */
+/** Lists items beside a label, with at most `limit` lines each. A line that is too long is indented less. */
 export function labelledItems(label: string, items: readonly string[], most = Infinity): string[] {
   const [margin, hanging] = [18, 2];
   const width = pageColumns - margin - hanging;
@@ -44,7 +41,7 @@ export function labelledItems(label: string, items: readonly string[], most = In
   return first.startsWith(" ".repeat(margin)) ? [head.padEnd(margin) + first.trimStart(), ...more] : [head, ...lines];
 }
 
-/** Names without their common domain: `master-0, master-1`. */
+/** Strips the domain from host names, unless that makes them ambiguous. */
 export function shortNames(names: readonly string[], among: readonly string[] = names): string[] {
   const first = (name: string): string => (/^[\d.]+$|:/.test(name) ? name : (name.split(".")[0] ?? name));
   const isUnique = new Set(among.map(first)).size === new Set(among).size;
@@ -54,19 +51,19 @@ export function shortNames(names: readonly string[], among: readonly string[] = 
 export const pluralize = (n: number, singular: string, plural = `${singular}s`): string =>
   `${n} ${n === 1 ? singular : plural}`;
 
-/** `2026-11-24 02:00 UTC`, of a time in ISO 8601. */
+/** Formats an ISO 8601 time as `2026-11-24 02:00 UTC`. */
 export const minuteInUtc = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
 
-/** Whole days between two times in ISO 8601. */
+/** Returns the number of whole days between two ISO 8601 times. */
 export const daysBetween = (from: string, to: string): number =>
   Math.floor((Date.parse(to) - Date.parse(from)) / 86_400_000);
 
-/** Each item wrapped behind a dash. @param indent columns before the dash */
+/** Formats a wrapped bullet list. @param indent the number of columns before the dash */
 export const dashedItems = (items: readonly string[], indent: number): string[] =>
   items.flatMap((item) =>
     wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
   );
 
-/** The first items, and one that counts the others. @param rest where the others are found */
+/** Truncates a list, and adds a count of the omitted items. @param rest where the full list can be found */
 export const firstItems = (items: readonly string[], most: number, rest: string): string[] =>
   items.length <= most ? [...items] : [...items.slice(0, most), `and ${items.length - most} more: ${rest}`];

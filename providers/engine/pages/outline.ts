@@ -1,4 +1,4 @@
-/** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
+/** The outline of a plan: what a person must know before approving it, independent of the output format. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
@@ -28,43 +28,42 @@ import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
 import { nodesInChange, standingAfter } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
-/** What a resource does, for the page: a word or two, and on what. */
+/** A resource's line in the plan: its action in a word or two (`what`), and the target (`on`). */
 export interface PartSummary {
   readonly what: string;
   readonly on: string;
 }
 
 export interface PlannedPart {
-  /** The resource's type; those of one type share a line. */
+  /** The resource's type. Resources of the same type share a line. */
   readonly type: string;
-  /** The type that runs at the same time. */
+  /** The resource type that runs in parallel with this one. */
   readonly beside?: string | undefined;
   readonly steps: readonly Step[];
-  /** What is due besides, in words: a host that was left behind, and that nobody could ask since. */
+  /** Descriptions of pending work without steps, such as for a host that is unreachable since an earlier run. */
   readonly open?: readonly string[];
-  /** Sums up all steps of the type; without it, the first step's title is shown. */
+  /** Summarizes all steps of this type. By default, the first step's title is shown. */
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
 }
 
 export interface Plan {
   readonly world: World;
   readonly change: Change;
-  /** The masters of the last `up`; undefined when the cluster is adopted. */
+  /** The masters of the last `up`. Undefined in the first run. */
   readonly before: HostAddresses | undefined;
   readonly parts: readonly PlannedPart[];
-  /** What an administrator should know before agreeing. */
   readonly notes: readonly string[];
-  /** Work that is left to the administrator. */
+  /** Manual follow-up for the administrator. */
   readonly left: readonly string[];
-  /** @see Judgement.room */
+  /** The capacity that evicted pods need: see `PreflightResult.room`. */
   readonly room?: readonly string[];
-  /** What is wrong with the remaining masters, each with its fix. */
+  /** The faults of the remaining masters, each with its fix. */
   readonly degraded?: readonly string[];
-  /** How long a step may take. */
+  /** Estimates the duration of a step. */
   readonly secondsOf: (step: Step) => number;
 }
 
-/** What resources of one type do. */
+/** The work of all resources of one type. */
 export interface OutlinePart {
   readonly brief: PartSummary;
   readonly steps: readonly Step[];
@@ -74,17 +73,17 @@ export interface OutlinePart {
 
 export interface Outline {
   readonly title: string;
-  /** Signs that the change may be a mistake. They come right below the title. */
+  /** Signs that the change may be a mistake. They are shown directly below the title. */
   readonly warnings: readonly string[];
-  /** How masters and etcd stand, and how they will. */
+  /** The status of the masters and etcd, before and after the change. */
   readonly standing: string;
   readonly parts: readonly OutlinePart[];
   readonly seconds: number;
-  /** Number of the part that removes a member of etcd, from 1. */
+  /** The number of the part that removes an etcd member, counted from 1. */
   readonly restoreFrom: number | undefined;
-  /** How it is undone; empty where nobody leaves or comes back. */
+  /** How to undo the change. Empty if no host leaves or returns. */
   readonly goingBack: string;
-  /** Names of the risks that are acknowledged, where they may matter. */
+  /** The acknowledged risks. Empty if they cannot matter to this change. */
   readonly accepted: readonly string[];
 }
 
@@ -108,7 +107,7 @@ export function outlineOf(plan: Plan): Outline {
   };
 }
 
-/** A lost indentation in the YAML deletes many lines at once. A small cluster is no exception: it has less to spare. */
+/** Warns if most nodes are retired, as wrong YAML indentation can cause. Small clusters are not exempt. */
 function nodeWarnings({ world, change }: Plan): string[] {
   const { nodes, retired } = nodesInChange(world, change);
   if (retired * 2 <= nodes) return [];
@@ -132,22 +131,22 @@ function howToGoBack({ world, change }: Plan, leaving: readonly string[]): strin
   return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
 }
 
-/** The hosts that leave by this change, without those that left earlier. */
+/** Returns the hosts that this change removes, without those that were retired earlier. */
 export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] => [
   ...leavingMasters(change).filter((name) => before === undefined || name in before),
   ...leavingMembers(change),
 ];
 
-/** The masters that this change adds to a stack that has some. */
+/** Returns the masters that this change adds to an existing stack. */
 export const adoptedNow = (change: Change, before: HostAddresses | undefined): string[] =>
   stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
 
-/** What depends on the hosts that are retired. A check that failed for several hosts is listed once. */
+/** Describes what depends on the retired hosts. A check that failed for several hosts is listed once. */
 export const dependentsInChange = (change: Change): string[] => [
   ...new Set(Object.values(recordedDependents(change)).flatMap((lines) => lines.map((line) => escapeControls(line)))),
 ];
 
-/** A warning for each master that is gone: on its disk it is still a master. */
+/** Returns a warning for each master that is acknowledged as gone, because its disk can still start a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
   leavingMasters(change)
     .filter((name) => isAcknowledgedGone(name, world, change))
@@ -156,7 +155,7 @@ export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): s
         `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
     );
 
-/** The earlier retirements whose leftovers this plan removes. Those on the same hosts share a sentence. */
+/** Describes the earlier retirements whose leftovers this plan removes, grouped by the hosts that it edits. */
 export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
   const now = leavingNow(change, before);
@@ -200,11 +199,11 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   return "Mend what is not as it was left";
 }
 
-/** A headline lists at most so many nodes, in so many characters. */
+/** Limits on the list of nodes in a headline: the number of nodes, and the length in characters. */
 const mostNodesListed = 40;
 const longestNodeList = 450;
 
-/** Nodes with another name than their lines come first, since a stale line may refer to a Node that nobody meant. */
+/** Hosts whose Node has a different name come first, because an outdated line may refer to the wrong Node. */
 function nodesHeadline(change: Change): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
   const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
@@ -238,14 +237,14 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
   });
 }
 
-/** The parts of one type share a line, unless their steps name several. */
+/** The parts of one type share a line, unless their steps set `line`. */
 function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[] {
   const [part] = parts;
   if (part?.steps[0]?.line === undefined) return [parts];
   return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
 }
 
-/** Of one type, which has several parts only for load balancers: those go in turns. */
+/** Estimates the duration of one type. Only load balancers have several parts, which run in batches. */
 function secondsForParts(
   parts: readonly PlannedPart[],
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
@@ -256,7 +255,7 @@ function secondsForParts(
   return sumOf(turns, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
 }
 
-/** The time that resources share, since they run beside each other. */
+/** Returns the time that is saved by running resources in parallel. */
 function secondsSideBySide(plan: Plan): number {
   const secondsOfType = (wanted: string): number =>
     secondsForParts(
@@ -269,14 +268,14 @@ function secondsSideBySide(plan: Plan): number {
   return sumOf([...pairs], (types) => Math.min(...types.map(secondsOfType)));
 }
 
-/** What runs beside each other takes as long as the longest. */
+/** Steps that run in parallel take at least as long as their longest chain. */
 const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (step: Step) => number): number =>
   sumOf(scheduleOf(steps, change.settings.flannel.atOnce), ({ chains, atOnce }) => {
     const longest = Math.max(0, ...chains.map((chain) => sumOf(chain, secondsOf)));
     return Math.max(longest, sumOf(chains.flat(), secondsOf) / atOnce);
   });
 
-/** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
+/** Joins host names with commas, using short names if those are unique among the hosts of the change. */
 export const formatHosts = (names: readonly string[], change: Change): string =>
   shortNames(
     [...new Set(names)],

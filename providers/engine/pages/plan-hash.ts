@@ -1,10 +1,10 @@
-/** The name by which a plan is approved. */
+/** The hash by which a plan is approved. */
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { Step } from "../model/step.ts";
 import type { Outline, OutlinePart } from "./outline.ts";
 import { editsOfStep } from "./steps.ts";
 
-/** `7f3a-91c2-0b5d`: covers the steps and their order, but nothing that changes by itself in a running cluster. */
+/** Returns a hash like `7f3a-91c2-0b5d` of the steps and their order. Values that change on their own are omitted. */
 export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
   const hash = sha256Hex(JSON.stringify([title, accepted, parts.map(essenceOf)]));
   return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
@@ -19,10 +19,10 @@ function essenceOf({ steps, open }: OutlinePart): object {
       editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, sha256Hex(after)]),
     ]),
   );
-  // which master's API restarts last follows from who leads the controllers
+  // The order of API restarts is ignored, because it depends on which master leads the controllers.
   return [open, steps.some((step) => step.do === "restart-master") ? each.toSorted() : each];
 }
 
-/** Every write moves etcd's revision on. */
+/** Masks etcd's revision, which changes with every write. */
 const lasting = (step: Step, text: string): string =>
   step.do === "snapshot" ? text.replaceAll(step.revision, "…") : text;

@@ -1,4 +1,4 @@
-/** The whole change on one screen: what a preview shows last, right above the engine's question. */
+/** Renders the whole plan on one screen. A preview shows it last, just above Pulumi's confirmation prompt. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { hasOperation } from "../model/change-hosts.ts";
 import { degradedLines } from "./end-page.ts";
@@ -12,7 +12,7 @@ const timeWidth = 8;
 const hanging = (text: string): string[] =>
   wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
 
-/** At most 40 lines of 80 columns. @param footer the page's last line */
+/** The page has at most 40 lines of 80 columns. */
 export function planPage(plan: Plan, footer?: string): string {
   const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left, degraded = [] } = plan;
@@ -57,7 +57,7 @@ export function planPage(plan: Plan, footer?: string): string {
   const roomBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - vital.length;
   const table = roomBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
   const room = roomBelow(table);
-  // as much of each as there is room for
+  // Show as many lines of each item as fit on the page.
   const all = [Infinity, 4, 3, 2].map(below).find((lines) => lines.length <= room) ?? below(1);
   const rest = all.length > room ? [...all.slice(0, Math.max(0, room - 1)), "                  …"] : all;
   const shown = [...vital, ...rest];

@@ -1,16 +1,16 @@
-/** The page of a refused change, shown instead of its plan. */
+/** Renders the page that is shown instead of the plan when a change is refused. */
 import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts } from "../../formats/text/refusal.ts";
 import { pluralize } from "./layout.ts";
 
-/** The most reasons that are shown; with many hosts one cause may give hundreds. Any with a risk is shown too. */
+/** With many hosts, one cause may produce hundreds of reasons. Reasons with a risk are exempt from this limit. */
 const mostReasons = 12;
 
 /**
- * @param reasons in the order in which they have to be mended
- * @param acknowledged risks that the configuration accepts already
+ * @param reasons in the order in which they must be fixed
+ * @param acknowledged the risks that the configuration already accepts
  */
 export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
-  // the line to paste must be complete, and must not accept what the page does not show
+  // The `acknowledge` line must be complete, and must not accept a risk that the page does not show.
   const shown = reasons.filter(({ risks }, at) => at < mostReasons || risks.length > 0);
   const hidden = reasons.length - shown.length;
   const more = hidden > 0 ? [`  … and ${pluralize(hidden, "more reason")}`] : [];
@@ -27,7 +27,7 @@ export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly 
   return [...page, ...acceptanceLines(missingRisks(shown), acknowledged), "", ...manual].join("\n");
 }
 
-/** The line to paste, once for all risks of the page. */
+/** Explains how to accept the risks, with one `acknowledge` line to paste for all of them. */
 function acceptanceLines(missing: readonly string[], acknowledged: readonly string[]): string[] {
   if (missing.length === 0) return [];
   const gone = missing.flatMap((risk) => (risk.startsWith("host-gone:") ? [risk.slice("host-gone:".length)] : []));

@@ -1,4 +1,4 @@
-/** Steps as people read them: a numbered list with commands, and unified diffs with what looks secret masked. */
+/** Renders steps as a numbered list with commands and unified diffs. Possible secrets are masked. */
 import { createTwoFilesPatch } from "diff";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { inventoryDiffOf } from "../../formats/inventory/masked-diff.ts";
@@ -6,7 +6,7 @@ import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { Step } from "../model/step.ts";
 
-/** Masks a diff's lines. A key is masked whole, even where a hunk shows only its BEGIN or its END. */
+/** Masks secrets in a diff. A PEM key is masked completely, even if a hunk shows only its BEGIN or END line. */
 function maskLines(lines: readonly string[]): string[] {
   const shown: string[] = [];
   const hide = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
@@ -26,7 +26,7 @@ function maskLines(lines: readonly string[]): string[] {
   return shown;
 }
 
-/** The unified diff of an edit with two lines of context, masked, safe for a terminal. */
+/** Returns the unified diff of an edit, with secrets masked and control characters escaped. */
 export function diffOf(edit: FileReplacement): string {
   const { path, text } = edit.before;
   const patch = createTwoFilesPatch(path, path, text, edit.after, "", "", { context: 2 });
@@ -42,13 +42,12 @@ const cutLine = (line: string, most: number): string => (line.length > most ? `$
 export const editsOfStep = (step: Step): readonly FileReplacement[] =>
   "edit" in step ? [step.edit] : "edits" in step ? step.edits : [];
 
-/** What identifies a step from one run to the next. */
+/** The label identifies a step across runs. */
 export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
 
 export const diffInStep = (step: Step, edit: FileReplacement): string =>
   (step.do === "edit-inventory" ? inventoryDiffOf : diffOf)(edit);
 
-/** The plan of a resource, ready to be printed. */
 export function renderSteps(steps: readonly Step[]): string {
   return steps
     .map((step, n) => {
@@ -62,7 +61,7 @@ export function renderSteps(steps: readonly Step[]): string {
     .join("\n");
 }
 
-/** What `pulumi refresh` says of a due step: what differs on the host, and that the next `up` mends it. */
+/** Describes a due step for `pulumi refresh`: what differs on the host, and what the next `up` will do. */
 export function driftOfStep(step: Step): string {
   const differs = differenceOnHost(step);
   return differs === undefined
@@ -70,7 +69,7 @@ export function driftOfStep(step: Step): string {
     : `${differs}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
 }
 
-/** Undefined for steps of a retirement that did not end. */
+/** Returns undefined for the steps of an unfinished retirement. */
 function differenceOnHost(step: Step): string | undefined {
   const { host } = step;
   if (step.do === "balance")

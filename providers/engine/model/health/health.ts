@@ -1,6 +1,6 @@
 /**
- * The definition of a healthy master, for Preflight, the summary and `doctor`. Faults are only reported: an
- * administrator may have turned a part off on purpose.
+ * Defines a healthy master, for Preflight, the summary and `doctor`. Faults are only reported, never repaired, because
+ * an administrator may have disabled a component on purpose.
  */
 import type { ClusterFacts } from "../../../cluster/api/facts.ts";
 import { sdnNamespace } from "../../../cluster/api/sdn.ts";
@@ -24,7 +24,6 @@ interface Subject {
   readonly change: Change;
 }
 
-/** The faults of all remaining masters. */
 export const findMasterFaults = (world: World, change: Change): MasterFault[] =>
   stayingMasters(change).flatMap((master) => faultsOfMaster(master, world, change));
 
@@ -35,7 +34,7 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
   if (!isReachable(facts)) return inPart("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
   const subject = { master, facts, world, change };
   const node = nodeFaults(subject);
-  // a part is left out while another one that it depends on is at fault
+  // A component is not checked while a component that it depends on has a fault.
   const isServing = facts.readiness.ready;
   return [
     ...inPart("api", isServing ? [] : [apiFault(subject)]),
@@ -78,7 +77,7 @@ function memberFaults({ master, facts, world, change }: Subject): PartFault[] {
   return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
 }
 
-/** A query that failed leaves its facts empty. */
+/** Returns undefined if this query failed, because its facts would look like an empty list. */
 function answered({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
   return isReachable(cluster) && !cluster.unknown.some((why) => why.startsWith(`${query}:`)) ? cluster : undefined;
 }

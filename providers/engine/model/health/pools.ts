@@ -1,4 +1,4 @@
-/** Whether a master's API is UP in every pool of every haproxy. */
+/** Checks whether a master's API is UP in every pool of every haproxy. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import { backendOf, isMaintained, isRowOf, isServerUp, runtimeCommand } from "../../../cluster/haproxy/server-state.ts";
 import { groupBy } from "../../../formats/collections.ts";
@@ -10,13 +10,13 @@ import type { PartFault } from "../check-result.ts";
 import { identityAtBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
 
-/** `state` continues "master-1 …", and is followed by the load balancers to which it applies. */
+/** `state` is the middle of a sentence: "<master> <state> on <load balancers>". */
 interface PoolFault {
   readonly state: string;
   readonly fix: string;
 }
 
-/** One fault for all load balancers that have the same. */
+/** A fault that several load balancers have is reported once. */
 export function findPoolFaults(master: string, world: World, change: Change): PartFault[] {
   const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const found = isReachable(facts)
@@ -37,7 +37,7 @@ function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change):
   const lines = linesOf(master);
   if (lines === undefined) return [];
   if (lines.length > 0) return lines.flatMap((line) => faultOfLine(line, facts) ?? []);
-  // a pool may list only some masters on purpose, so only a master that is in none is missing
+  // A pool may list only some masters on purpose, so a master is reported only if it is in no pool.
   const servesOthers = stayingMasters(change).some((name) => (linesOf(name) ?? []).length > 0);
   return servesOthers ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
 }

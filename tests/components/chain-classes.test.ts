@@ -1,4 +1,4 @@
-/** Each resource of the chain has a class in `components/` that types the outputs which its provider gives. */
+/** Each resource of the chain has a class in `components/` that declares the types of its provider's outputs. */
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { resourceChain } from "../../providers/resources/chain.ts";
 
 const folder = join(import.meta.dirname, "../../components");
 
-/** Class → the properties that it declares, of those that extend `ChainResource`. */
+/** Maps each class that extends `ChainResource` to the properties that it declares. */
 const classes = new Map(
   readdirSync(folder).flatMap((file) => {
     const { statements } = ts.createSourceFile(file, readFileSync(join(folder, file), "utf8"), ts.ScriptTarget.Latest);
@@ -25,13 +25,13 @@ const classes = new Map(
   }),
 );
 
-it("there is no class besides", () =>
+it("there is exactly one class for each resource type", () =>
   assert.deepEqual([...classes.keys()].toSorted(), resourceChain.map(({ type }) => type).toSorted()));
 
-describe("outputs", () => {
+describe("a class declares the outputs of its resource", () => {
   for (const { type, list, outputs = [], ...kind } of resourceChain as readonly ResourceKind[])
     it(type, () =>
-      // of the chain's first the list of masters is read too
+      // Preflight's class also exposes the list of masters.
       assert.deepEqual(classes.get(type), "checkChange" in kind ? [...outputs, list] : outputs),
     );
 });

@@ -1,8 +1,7 @@
 /**
- * Which resources the chain declares, with which inputs, in which order: on Pulumi's mocks, for the plugin of
- * @pulumi/command cannot be had here and the other resources want hosts. The mocks hide `dependsOn`, so it is read from
- * the requests themselves, and seen at work besides: a mock resource takes its time, and nothing that depends on it may
- * be asked for meanwhile.
+ * Tests which resources the chain declares, with which inputs and in which order. It uses Pulumi's mocks, because the
+ * @pulumi/command plugin is not available and the other resources need hosts. The mocks hide `dependsOn`, so it is read
+ * from the requests. Each mock resource also takes some time, during which no dependent resource may be registered.
  */
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
@@ -24,17 +23,16 @@ const pool = {
   "master-3.example.com": "192.168.55.21:8443",
 };
 
-/** A resource as it was registered. */
 interface Registered {
   readonly type: string;
   readonly name: string;
   readonly inputs: Record<string, unknown>;
-  /** URN and id of the provider it was given. */
+  /** The URN and id of the resource's provider. */
   readonly provider: string;
   readonly dependencies: string[];
   readonly secretOutputs: string[];
   readonly deadline: string | undefined;
-  /** Custom resources that were still being made when this one was asked for. */
+  /** The custom resources that were still being created when this one was registered. */
   readonly meanwhile: string[];
 }
 
@@ -50,7 +48,7 @@ interface Request {
 }
 type GrpcAnswer = (error: unknown, response: unknown) => void;
 
-/** Declares a whole chain; what it exports, and every custom resource in the order of the requests. */
+/** Declares a whole chain. Returns its outputs, and every custom resource in the order of registration. */
 async function declared(
   loadBalancers: unknown,
   given?: ControlPlaneSettings,
@@ -94,12 +92,12 @@ async function declared(
   return { made, plane };
 }
 
-/** What a resource of the chain remembers of a host that left. */
+/** A resource's stored record of a retired host. */
 const retiredBy = (name: string) => ({ gone: { at: "2026-11-23", steps: [{ step: name }] } });
 const valueOfOutput = <T>(output: pulumi.Output<T>): Promise<T> =>
   (output as unknown as { promise(): Promise<T> }).promise();
 
-/** Pulumi's mark of a secret on the wire. */
+/** The key with which Pulumi marks a serialized secret. */
 const secretMark = "4dabf18193072939515e22adb298388d";
 const isSecret = (value: unknown): value is { value: unknown } =>
   typeof value === "object" && value !== null && secretMark in value;
@@ -132,13 +130,13 @@ describe("a stack with load balancers of kind: command", () => {
     ({ made, plane } = await declared({ f5, "lb-0.example.com": { address: "192.168.55.5" }, aws }));
   });
 
-  it("the provider first, then the chain, the load balancers where they are declared", () =>
+  it("registers the provider first, then the chain, with the load balancers in their declared order", () =>
     assert.deepEqual(
       made.map(({ name }) => name),
       ["command", ...beforePools, "f5", "lb-0.example.com", "aws", ...rest],
     ));
 
-  it("their types are those of the providers, in the same order", async () => {
+  it("gives the resources the types of their providers, in the same order", async () => {
     const { made: all } = await declared({ "lb-0.example.com": { address: "192.168.55.5" } }, { etcHosts: "clean" });
     const types = all.flatMap(({ type }) => /^pulumi-nodejs:dynamic\/openshift:(\w+)$/.exec(type)?.[1] ?? []);
     assert.deepEqual(
@@ -147,7 +145,7 @@ describe("a stack with load balancers of kind: command", () => {
     );
   });
 
-  it("each depends on the one before, but for those that go beside each other", () => {
+  it("makes each resource depend on the previous one, unless they run in parallel", () => {
     const others: Record<string, readonly string[]> = {
       command: [],
       snapshot: ["preflight"],
@@ -159,7 +157,7 @@ describe("a stack with load balancers of kind: command", () => {
       assert.deepEqual(dependencies.toSorted(), others[name] ?? [made[i - 1]?.name], name);
   });
 
-  it("none is asked for while another is made, but for those", () => {
+  it("registers no resource while another is being created, unless they run in parallel", () => {
     const groups = [
       ["backup", "snapshot"],
       ...["f5", "lb-0.example.com", "aws"].map((balancer) => ["controllers", balancer]),
@@ -172,7 +170,7 @@ describe("a stack with load balancers of kind: command", () => {
         );
   });
 
-  it("is a local.Command of the plugin's provider", () => {
+  it("uses a local.Command with the plugin's provider", () => {
     for (const name of ["f5", "aws"]) {
       assert.equal(the(name).type, "command:local:Command");
       assert.match(the(name).provider, /pulumi:providers:command::command::command-id$/);
@@ -180,7 +178,7 @@ describe("a stack with load balancers of kind: command", () => {
     assert.equal(the("command").type, "pulumi:providers:command");
   });
 
-  it("create and update are the same, there is no delete and nothing that replaces", () => {
+  it("runs the same command for create and update, and has no delete command and no triggers", () => {
     const { create, update, ...others } = the("f5").inputs;
     assert.equal(create, poolCommand("f5", f5));
     assert.equal(update, create);
@@ -188,14 +186,14 @@ describe("a stack with load balancers of kind: command", () => {
     assert.deepEqual(Object.keys(others).toSorted(), ["addPreviousOutputInEnv", "environment", "logging"]);
   });
 
-  it("what it prints goes neither to the console, nor to the next run, nor in clear to the state", () => {
+  it("keeps the command's output off the console and out of the next run, and stores it as a secret", () => {
     const { inputs, secretOutputs } = the("f5");
     assert.equal(inputs["logging"], "none");
     assert.equal(inputs["addPreviousOutputInEnv"], false);
     assert.deepEqual(secretOutputs.toSorted(), ["stderr", "stdout"]);
   });
 
-  it("the whole pool is told in clear, the administrator's values are secrets", () => {
+  it("passes the whole pool in plain text, and the administrator's values as secrets", () => {
     const { F5_TOKEN, OPENSHIFT_MASTERS_POOL, ...others } = environmentOf("f5");
     assert.ok(isSecret(F5_TOKEN), "F5_TOKEN is no secret");
     assert.equal(F5_TOKEN.value, token);
@@ -207,13 +205,13 @@ describe("a stack with load balancers of kind: command", () => {
     ]);
   });
 
-  it("a haproxy beside it gets the same servers, and nobody else the token", () => {
+  it("gives a haproxy in the same stack the same servers, and gives the token to no other resource", () => {
     assert.deepEqual(the("lb-0.example.com").inputs["servers"], pool);
     for (const { name, inputs } of made)
       if (name !== "f5") assert.doesNotMatch(JSON.stringify(inputs), new RegExp(token), name);
   });
 
-  it("the outputs show its pool; it remembers no steps of a retired host, and the others still do", async () => {
+  it("shows the pool in the outputs, and records retirement steps only for the other resources", async () => {
     const shown = await valueOfOutput(plane.loadBalancers);
     assert.deepEqual(shown["f5"], { pool });
     assert.deepEqual(shown["aws"], { pool });
@@ -225,7 +223,7 @@ describe("a stack with load balancers of kind: command", () => {
   });
 });
 
-it("a stack without one needs no plugin: no Command, no provider", async () => {
+it("a stack without a `kind: command` load balancer declares no Command and no provider", async () => {
   const { made } = await declared({ "lb-0.example.com": { address: "192.168.55.5" } });
   assert.deepEqual(
     made.map(({ name }) => name),
@@ -237,12 +235,12 @@ it("a stack without one needs no plugin: no Command, no provider", async () => {
   );
 });
 
-describe("what the drain and the load balancers wait for", () => {
+describe("the dependencies of the drain and the load balancers", () => {
   const waitsOf = async (loadBalancers: object, names: readonly string[]): Promise<string[][]> => {
     const { made } = await declared(loadBalancers);
     return names.map((name) => made.find((resource) => resource.name === name)?.dependencies.toSorted() ?? []);
   };
-  it("haproxies behind the first wait for it alone, and the drain for them all", async () => {
+  it("later haproxies wait only for the first, and the drain waits for all of them", async () => {
     const balancers = Object.fromEntries([0, 1, 2].map((n) => [`lb-${n}`, { address: `192.168.55.${100 + n}` }]));
     assert.deepEqual(await waitsOf(balancers, ["lb-0", "lb-1", "lb-2", "drain"]), [
       ["certificate-authority"],
@@ -255,12 +253,12 @@ describe("what the drain and the load balancers wait for", () => {
     assert.deepEqual(await waitsOf({}, ["controllers", "drain"]), [["certificate-authority"], ["controllers"]]));
 });
 
-describe("settings that the program gives", () => {
+describe("settings that the program passes in code", () => {
   const masters = {
     "own-0.example.com": { address: "192.168.55.8" },
     "own-1.example.com": { address: "192.168.55.12" },
   };
-  it("take the place of the stack's, for the resources and, hidden, for their provider", async () => {
+  it("override the stack's settings for the resources, and reach their provider as secrets", async () => {
     const { made } = await declared({ "lb-0.example.com": { address: "192.168.55.5" }, aws }, { masters });
     const [first, settings] = made;
     assert.deepEqual([first?.name, settings?.name], ["command", "settings"]);
@@ -282,12 +280,12 @@ describe("settings that the program gives", () => {
     for (const { name, type, provider } of made.slice(2))
       assert.match(provider, type.startsWith("command:") ? /::command::/ : /::settings::/, name);
   });
-  it("has a type with every key of the configuration", async () => {
+  it("have a type that includes every configuration key", async () => {
     const given: ControlPlaneSettings = { retireNodes: true };
     const provider = (await declared({}, given)).made.find(({ name }) => name === "settings");
     assert.match(JSON.stringify(provider?.inputs["openshift-masters:retireNodes"]), /"true"/);
   });
-  it("a key that there is not, and a wrong value, are refused with what is expected", async () => {
+  it("are refused if a key is unknown or a value is invalid, with what was expected", async () => {
     const wrong = { master: {} } as ControlPlaneSettings;
     await assert.rejects(declared({}, wrong), /ControlPlane has no setting master; there are ssh, masters/);
     await assert.rejects(declared({}, { masters: {} }), /openshift-masters:masters: expected at least one master/);

@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { poolCommand, poolEnvironment } from "../../components/pool-command.ts";
 import { waitForFile } from "../remote/until.ts";
 
-/** As the plugin runs it: `/bin/sh -c`. */
+/** Runs the script with `/bin/sh -c`, as the plugin does. */
 function runPoolScript(set: string, verify: string, env: Record<string, string> = {}) {
   const { status, stdout, stderr } = spawnSync("/bin/sh", ["-c", poolCommand("f5", { set, verify })], {
     encoding: "utf8",
@@ -16,8 +16,8 @@ function runPoolScript(set: string, verify: string, env: Record<string, string> 
   return { status, stdout, stderr };
 }
 
-describe("set, then verify", () => {
-  it("both, in this order", () =>
+describe("the pool command", () => {
+  it("runs `set` and then `verify`", () =>
     assert.deepEqual(runPoolScript("echo set", "echo verified"), { status: 0, stdout: "set\nverified\n", stderr: "" }));
 
   const failures: [what: string, set: string, verify: string, status: number, stdout: string, stderr: RegExp][] = [
@@ -25,7 +25,7 @@ describe("set, then verify", () => {
     ["verify fails", "echo set", "exit 9", 9, "set\n", /^f5: verify failed; exit status 9\n$/],
     ["set is killed", "kill -9 $$", "echo verified", 137, "", /set failed.* 137\n$/],
     [
-      "set is no command",
+      "set is not a command",
       "./no-such-script",
       "echo verified",
       127,
@@ -42,7 +42,7 @@ describe("set, then verify", () => {
       assert.match(ran.stderr, stderr);
     });
 
-  it("set is no shell: one's own slip stays one's own", () => {
+  it("confines a syntax error in `set` to that command", () => {
     const ran = runPoolScript("echo 'a", "echo verified");
     assert.notEqual(ran.status, 0);
     assert.equal(ran.stdout, "");
@@ -57,11 +57,11 @@ describe("set, then verify", () => {
     ["a change of folder that verify does not see", "cd /; pwd", "/\n"],
   ];
   for (const [what, set, stdout] of texts)
-    it(`set with ${what}`, () =>
+    it(`runs a \`set\` command with ${what}`, () =>
       assert.deepEqual(runPoolScript(set, "true", poolEnvironment("f5", {})), { status: 0, stdout, stderr: "" }));
 });
 
-it("Ctrl-C, which kills the shell alone, ends what it has started; what has a trap clears up first", async (t) => {
+it("Ctrl-C kills only the shell, but its child processes stop too, after running their traps", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "pool-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const set =
@@ -73,7 +73,7 @@ it("Ctrl-C, which kills the shell alone, ends what it has started; what has a tr
   let printed = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (part: Buffer) => (printed += part.toString()));
   await waitForFile(join(folder, "begun"));
-  // the plugin waits for the pipes, as `close` does: whoever still runs holds them
+  // Like `close`, the plugin waits for the pipes, which stay open while any child process is running.
   const closed = new Promise((resolve) => child.once("close", resolve));
   child.kill("SIGKILL");
   await closed;
@@ -81,7 +81,7 @@ it("Ctrl-C, which kills the shell alone, ends what it has started; what has a tr
   assert.doesNotMatch(printed, /more|verified/);
 });
 
-it("the environment holds the whole pool as JSON, and the name", () =>
+it("the environment contains the whole pool as JSON, and the load balancer's name", () =>
   assert.deepEqual(poolEnvironment("f5", { a: "10.0.0.1:8443", b: "[fd00::1]:8443" }), {
     OPENSHIFT_MASTERS_LOAD_BALANCER: "f5",
     OPENSHIFT_MASTERS_POOL: '{"loadBalancer":"f5","servers":{"a":"10.0.0.1:8443","b":"[fd00::1]:8443"}}',

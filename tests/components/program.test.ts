@@ -1,7 +1,4 @@
-/**
- * `index.ts` where the plugin of @pulumi/command is missing: on Pulumi's mocks, with a home of the engine that holds
- * nothing.
- */
+/** Runs `index.ts` on Pulumi's mocks with an empty Pulumi home, so that the @pulumi/command plugin is missing. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,7 +41,7 @@ after(() => {
 });
 
 let runs = 0;
-/** The program from its first line, with these load balancers. */
+/** Runs the whole program with these load balancers. */
 async function runStackProgram(loadBalancers: object): Promise<void> {
   const config = Object.entries({ ...settingsWith(mastersOf(4)), loadBalancers });
   pulumi.runtime.setAllConfig(
@@ -55,7 +52,7 @@ async function runStackProgram(loadBalancers: object): Promise<void> {
 }
 const f5 = { kind: "command", set: "./f5.sh set", verify: "./f5.sh verify", environment: { F5_TOKEN: "hunter2" } };
 
-it("the engine may not fetch it: refused before anything is registered", async () => {
+it("refuses before registering anything if Pulumi may not download the plugin", async () => {
   process.env[switchOff] = "1";
   await assert.rejects(runStackProgram({ f5 }), (error: unknown) => {
     assert.ok(pulumi.RunError.isInstance(error), String(error));
@@ -73,14 +70,14 @@ it("the engine may not fetch it: refused before anything is registered", async (
   assert.deepEqual(registered, []);
 });
 
-it("the engine may fetch it: a warning says how to get it, and the engine meets the provider before anything else", async () => {
+it("warns and registers the provider first if Pulumi may download the plugin", async () => {
   process.env[switchOff] = "0";
   await runStackProgram({ f5 });
   assert.match(warned.mock.calls[0]?.arguments[0] ?? "", /plugin install resource command .*nothing is touched\.$/);
   assert.deepEqual(registered.slice(0, 3), ["control-plane", "command", "preflight"]);
 });
 
-it("a stack that does not need it: nothing is said", async () => {
+it("reports nothing if the stack does not need the plugin", async () => {
   process.env[switchOff] = "1";
   await runStackProgram({ "lb-0.example.com": { address: "192.168.55.5" } });
   assert.equal(warned.mock.callCount(), 0);

@@ -1,6 +1,7 @@
 /**
- * The real engine and the real plugin of @pulumi/command, on a stack and a state of their own; no lab. It runs where
- * the plugin is installed. It has never run where it was written: the plugin cannot be had there.
+ * Tests the real Pulumi engine with the real @pulumi/command plugin, on a separate stack and without a lab. It runs
+ * only where the plugin is installed. It has never been run on the development machine, where the plugin is
+ * unavailable.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -32,13 +33,13 @@ const projectFiles = {
     "name: real\nmain: index.ts\nruntime: { name: nodejs, options: { typescript: false } }\noptions: { refresh: always }\n",
   "package.json": '{ "type": "module" }\n',
   "index.ts": poolProgram,
-  // both print the token: what a careless script does
+  // Both commands print the token, as a careless script would.
   "set.sh": 'echo "set $OPENSHIFT_MASTERS_POOL" >>did\necho "printed by set: $TOKEN"\n',
   "verify.sh": 'echo "verify ${#TOKEN}" >>did\necho "printed by verify: $TOKEN"\ntest ! -e broken\n',
 };
 
 test(
-  "set and verify run when the pool changes, again after a failure, and never at the end; no secret comes to light",
+  "runs set and verify when the pool changes and after a failure, never on destroy, and leaks no secret",
   {
     skip:
       commandPlugin(process.env) === undefined &&

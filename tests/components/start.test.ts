@@ -1,4 +1,4 @@
-/** The program's first file, as the engine loads it. */
+/** Tests the program's entry point, loaded as Pulumi loads it. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 const startRoot = join(import.meta.dirname, "../..");
 
-test("a Node that is too old is named, with what to do, and no stack trace", () => {
+test("reports a Node.js version that is too old, with the fix and without a stack trace", () => {
   const script = `Object.defineProperty(process, "versions", { value: { ...process.versions, node: "20.19.2" } });
     const { default: program } = await import("./start.mjs");
     await program().catch((error) => console.log(error.constructor.name, error.message));`;

@@ -1,4 +1,4 @@
-/** The file of finished operations can close an operation, and nothing else. */
+/** The file of finished operations can close an operation, but has no other effect. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
@@ -28,27 +28,27 @@ async function assertNotRestored(stack: Stack): Promise<void> {
   await refusalOfUp(stack);
 }
 
-describe("the end of an operation", () => {
-  it("is not written by the first `up`, nor by one with nothing to do", async () => {
+describe("the record of a finished operation", () => {
+  it("is not written by the first `up`, or by an `up` with nothing to do", async () => {
     const stack = await adoptedStack();
     await quickUp(stack);
     assert.ok(stack.cluster.machines.every(({ finished }) => finished === undefined));
   });
 
-  it("is written on the remaining masters, and on a restored one", async () => {
+  it("is written on the remaining masters, and on a restored master", async () => {
     const [retired, restored] = [await beforeArrival("return"), await afterArrival("return")];
     assert.deepEqual(mastersWithLine(retired, operationOf(retired, m3).id), [m0, m1, m2]);
     assert.deepEqual(mastersWithLine(restored, operationOf(restored, m3).id), [m0, m1, m2, m3]);
   });
 
-  it("counts if only one master has it", async () => {
+  it("counts even if only one master has it", async () => {
     const stack = await afterArrival("return");
     withFinishedFiles(stack).cluster.machine(m1).finished = [operationOf(stack, m3).id];
     await assertNotRestored(stack);
   });
 
   for (const phase of ["before", "after"] as const)
-    it(`is recorded in the end if the run is killed ${phase} that step`, async () => {
+    it(`is written by a later run if the run is killed ${phase} that step`, async () => {
       const stack = await beforeArrival("return");
       await quickUp(stack, killAt("record-end", phase));
       await assertNoAction(stack);
@@ -57,7 +57,7 @@ describe("the end of an operation", () => {
     });
 });
 
-describe("a missing or older file refuses nothing", () => {
+describe("a missing or outdated file causes no refusal", () => {
   it("after a retirement", async () => {
     const stack = withFinishedFiles(await beforeArrival("return"));
     await assertNoAction(stack.deleteLine(m3));
@@ -87,12 +87,12 @@ describe("a forged file", () => {
     assert.deepEqual(preflightLedger(stack), before);
   });
 
-  it("does not open a finished return again by a follow-up", async () => {
+  it("does not reopen a finished return with a follow-up line", async () => {
     const stack = await afterArrival("return");
     await assertNotRestored(withFinishedFiles(stack, [`${operationOf(stack, m3).id}+follow-up`]));
   });
 
-  it("can close an interrupted retirement, which is then refused and not hidden", async () => {
+  it("can close an interrupted retirement, which then causes a refusal instead of being hidden", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), killAt("remove-member"));
     assert.match(await refusalOfUp(withFinishedFiles(stack, [operationOf(stack, m3).id])), /master-3/);
@@ -106,14 +106,14 @@ describe("a forged file", () => {
   });
 });
 
-describe("an operation that left a node behind", () => {
+describe("an operation that skipped an unreachable node", () => {
   const starts = {
     retirement: async () => (await adoptedStack()).deleteLine(m3),
     return: () => beforeArrival("return"),
     rejoin: () => beforeArrival("rejoin"),
   };
   for (const [kind, start] of Object.entries(starts))
-    it(`a ${kind} edits the node when it answers, and then is over`, async () => {
+    it(`a ${kind} edits the node once it is reachable, and is then finished`, async () => {
       const stack = await start();
       const node = stack.cluster.machine(nodeName(0));
       node.ssh = false;
@@ -131,7 +131,7 @@ describe("an operation that left a node behind", () => {
       assert.match(states.join(" "), /^(?:done|ended)$/);
     });
 
-  it("starts nothing on a master that is taken out meanwhile", async () => {
+  it("starts nothing on a master that was taken out of service meanwhile", async () => {
     const stack = await beforeArrival("return");
     stack.cluster.machine(nodeName(0)).ssh = false;
     await quickUp(stack);

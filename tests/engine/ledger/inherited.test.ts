@@ -1,4 +1,4 @@
-/** A return or a rejoin from a state without a ledger starts nothing on a guess. */
+/** A return or rejoin that is migrated from a state without a ledger starts no service unless it is known to be open. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { killAt } from "../../../simulator/interruption.ts";
@@ -11,7 +11,7 @@ import { afterArrival, beforeArrival, withFinishedFiles } from "./stories.ts";
 const m3 = masterName(3);
 const resume = `resume:${m3}`;
 
-/** An earlier release has neither stored a ledger nor recorded an end. */
+/** Makes the stack look as an earlier release left it, with no ledger and no record of finished operations. */
 function asEarlierRelease(stack: Stack): Stack {
   stack.state = asFormat2(stack.state);
   return withFinishedFiles(stack);
@@ -40,7 +40,7 @@ for (const kind of ["return", "rejoin"] as const)
       return asEarlierRelease(stack);
     }
 
-    it("starts nothing on a host that was taken out after it had finished, and offers `resume`", async () => {
+    it("starts nothing on a host that was taken out of service after the operation, and offers `resume`", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       takeOut[kind](stack.waitDays(90));
       assert.match(await refusalOfUp(stack), /did not record whether it finished.*`resume:master-3\.example\.com`/);
@@ -48,7 +48,7 @@ for (const kind of ["return", "rejoin"] as const)
       await refusalOfUp(stack.acknowledge(`resume:${masterName(2)}`));
     });
 
-    it("can be given up instead", async () => {
+    it("can be cancelled instead", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       takeOut[kind](stack);
       const { actions } = await quickUp(kind === "return" ? stack.deleteLine(m3) : stack.putLine(m3, { etcd: false }));
@@ -59,7 +59,7 @@ for (const kind of ["return", "rejoin"] as const)
     it("continues without an acknowledgement if the transcript shows the interruption", async () =>
       assertFinishes(await killed()));
 
-    it("continues with `resume` if the transcript is lost, and that has no effect afterwards", async () => {
+    it("continues with `resume` if the transcript is lost, and `resume` has no effect afterwards", async () => {
       const stack = await killed();
       stack.cluster.journal = {};
       assert.match(await refusalOfUp(stack), /`resume:master-3/);
@@ -68,7 +68,7 @@ for (const kind of ["return", "rejoin"] as const)
       assert.doesNotMatch(await refusalOfUp(stack), /did not record/);
     });
 
-    it("is over after one run with the host in service, even if `resume` stays acknowledged", async () => {
+    it("is finished after one run with the host in service, even if `resume` stays acknowledged", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       await assertNoAction(stack.acknowledge(resume));
       takeOut[kind](stack.waitDays(90));

@@ -1,4 +1,4 @@
-/** An interrupted operation that meets another one is finished, or the plan says that another run is needed. */
+/** If an interrupted operation overlaps with another, it is finished, or the plan reports that another run is needed. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
@@ -39,7 +39,7 @@ it("a return that is killed late adds its master to [etcd] while another master 
   await assertNoAction(stack);
 });
 
-it("a return that leaves an API restart to the next run says so", async () => {
+it("a return reports that it leaves an API restart to the next run", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m4));
   await stack.deleteLine(m3).up({ skipPreview: true, stop: failAt("restart-master") });
@@ -58,7 +58,7 @@ it("a half-retired master cannot return with `etcd: false` while etcd has its me
   assert.match((await quickUp(stack.putLine(m3, { etcd: false }))).actions.join(), /remove-member/);
 });
 
-it("a replacement that continues with `etcd: false` says that the next run cleans the lists of members", async () => {
+it("a replacement that continues with `etcd: false` reports that the next run cleans the lists of members", async () => {
   const stack = await adoptedStack();
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(stack, killAt("join-member"));
@@ -68,7 +68,7 @@ it("a replacement that continues with `etcd: false` says that the next run clean
   await assertNoAction(stack);
 });
 
-it("a lost state, a lost machine and a half-finished retirement have a way out", async () => {
+it("the stack can recover from a lost state, a lost machine and a half-finished retirement together", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m3), killAt("remove-member"));
   const accepted = [...smallClusterRisks, newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m4)))];
@@ -96,7 +96,7 @@ it("a master without a member is replaced without a state", async () => {
   await assertNoAction(stack);
 });
 
-it("a replacement that is given up and then taken up again still removes the lost member", async () => {
+it("a replacement that is cancelled and then requested again still removes the lost member", async () => {
   const stack = await adoptedStack();
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(stack, killAt("take-out"));
@@ -124,7 +124,7 @@ it("a retired and a half-retired master return one after the other, and list eac
   await assertNoAction(stack);
 });
 
-it("a master whose return left a node behind is edited as a remaining master by the next return", async () => {
+it("a master whose return skipped a node is edited as a remaining master by the next return", async () => {
   const stack = await adoptedStack({ members: [site.master(0), site.master(1), site.etcd(2)] });
   await quickUp(
     stack

@@ -15,7 +15,7 @@ export const decisionToRetire = (masters: HostAddresses, more: Partial<Decision>
   ...more,
 });
 
-/** The masters whose retirements have this state, in a resource's inputs or in a decision. */
+/** Returns the masters whose retirements have this state, from a resource's inputs or from a decision. */
 export const retirementsIn = (holder: Inputs | Decision | undefined, state = "open"): HostAddresses =>
   addressesOf(
     filterKeys(removalsOn((holder?.ledger ?? emptyLedger) as Ledger, "master"), (_name, each) => each.state === state),

@@ -22,7 +22,7 @@ const summaryOf = (ledger: Ledger): string[] =>
   );
 
 describe("a stored ledger", () => {
-  it("is returned as it is, whatever older keys are next to it", () => {
+  it("is returned unchanged, even if keys of older formats are present too", () => {
     const ledger = { version: ledgerVersion, hosts: { c: { operations: { master: retirement } } } };
     assert.deepEqual(parse({ ledger, retired: 5 }), ledger);
   });
@@ -51,7 +51,7 @@ describe("a stored ledger", () => {
     assert.throws(() => parse({ ledger: { version: ledgerVersion + 1, hosts: [] } }), { code: "state-newer", message });
   });
 
-  it("gets no control characters and no endless name into the refusal", () => {
+  it("cannot put control characters or a very long name into the refusal", () => {
     assert.throws(
       () => parseHosts({ [`\x1b[2J${"x".repeat(5000)}`]: 1 }),
       ({ message }: Error) => !message.includes("\x1b") && message.length < 500,
@@ -64,7 +64,7 @@ describe("the keys of an older state", () => {
   const member = { address: "10.0.0.6", roles: ["etcd"] };
   const retired = { c: "10.0.0.3", d: "10.0.0.4" };
 
-  it("give only the declared lines if there are none", () => {
+  it("produce only the declared hosts if they are all absent", () => {
     assert.deepEqual(parse({}).hosts, {
       a: { lines: { master: "10.0.0.1" } },
       b: { lines: { master: "10.0.0.2" } },
@@ -93,7 +93,7 @@ describe("the keys of an older state", () => {
     ["a retired node", { nodesOut: { n: { address: "10.0.1.1" } } }, ["n: node out, done"]],
   ];
   for (const [what, keys, expected] of operations)
-    it(`give inherited operations for ${what}`, () => {
+    it(`produce inherited operations for ${what}`, () => {
       const ledger = parse(keys);
       assert.deepEqual(summaryOf(ledger), expected);
       assert.ok(listOperations(ledger).every(({ operation }) => operation.inherited === true));
@@ -115,7 +115,7 @@ describe("the keys of an older state", () => {
     assert.deepEqual(hosts["n"], { node });
   });
 
-  it("forget the member of a master that is being replaced, which may be the old machine's", () => {
+  it("drop the member id of a master that is being replaced, because it may be the old machine's", () => {
     const known = { b: { machine: "bb", member: "b1" } };
     const identityWith = (more: object) => parse({ known, begunReturns: { b: { ...returning, ...more } } }).hosts["b"];
     assert.deepEqual(identityWith({ anew: true })?.identity, { machine: "bb" });

@@ -1,4 +1,4 @@
-/** Names, addresses, machines and acknowledgements outlive the operation that they were for. */
+/** Tests names, addresses, machines and acknowledgements that are reused after their operation has finished. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
@@ -83,7 +83,7 @@ it("a master that was removed manually and is declared as a node leaves the list
   await assertNoAction(stack);
 });
 
-it("a return says that a load balancer without a line does not get the master back", async () => {
+it("a return reports that a load balancer without a server line does not get the master back", async () => {
   const stack = await beforeArrival("return");
   const { plan } = await stack.deleteLine(site.balancer(1).name).mustUp();
   assert.match(oneLineOf(plan), /lb-1\S+ is no longer declared: if it is in use, add master-3\S+ to its pools/);

@@ -1,4 +1,4 @@
-/** Operations that cannot share a run: the way out in each refusal is followed literally, and leads to the wanted cluster. */
+/** For operations that cannot share a run, following the refusal's advice literally must produce the desired cluster. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { newMachineRisk, smallClusterRisks } from "../../../simulator/config.ts";
@@ -55,14 +55,14 @@ const startWith = (start: keyof typeof starts): Promise<Stack> =>
 
 interface Conflict {
   readonly start: keyof typeof starts;
-  /** This change is killed before the step. */
+  /** A change that is started first, and killed before the given step. */
   readonly interrupted?: readonly [Edit, Parameters<typeof killAt>[0]];
   readonly edits: readonly Edit[];
   readonly code: string;
   readonly wayOut: keyof typeof waysOut;
 }
 
-/** Each has the words of the advice, which capture its hosts, and the edit that postpones the operation of one. */
+/** Each remedy has a pattern that captures the hosts in the advice, and the edit that postpones a host's operation. */
 const waysOut = {
   postpone: {
     words: /Do one at a time: undo the change to the line of (.*?), run/,
@@ -138,7 +138,7 @@ const conflicts: Readonly<Record<string, Conflict>> = {
   },
 };
 
-/** Runs `up`, with the risks that it asks for. */
+/** Runs `up`, and acknowledges the risks that it reports. */
 async function upWithRisks(stack: Stack): Promise<void> {
   const risks = (await stack.preflight()).reasons.flatMap((reason) => reason.risks);
   await quickUp(stack.acknowledge(...stack.config.acknowledge, ...risks));

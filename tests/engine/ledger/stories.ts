@@ -1,4 +1,4 @@
-/** What the stories about the ledger share. */
+/** Helpers that the ledger's scenario tests share. */
 import assert from "node:assert/strict";
 import type { Ledger, Operation, OperationRole } from "../../../providers/engine/ledger/ledger.ts";
 import { unhideProperties } from "../../../providers/engine/lifecycle/provider.ts";
@@ -14,7 +14,7 @@ export const preflightLedger = ({ state }: Stack): Ledger =>
 export const operationOf = (stack: Stack, name: string, role: OperationRole = "master"): Operation =>
   preflightLedger(stack).hosts[name]?.operations?.[role] ?? assert.fail(`${name} has no operation on its role ${role}`);
 
-/** The next `up` restores master-3, or joins its member again. */
+/** Builds a stack whose next `up` restores master-3, or makes its member rejoin etcd. */
 export const beforeArrival = (kind: "return" | "rejoin"): Promise<Stack> =>
   preparedOnce(`before the ${kind} of master-3`, async () => {
     const [stack, name] = [await adoptedStack(), masterName(3)];
@@ -29,7 +29,7 @@ export const afterArrival = (kind: "return" | "rejoin"): Promise<Stack> =>
     return stack;
   });
 
-/** Gives every machine this file of finished operations; without lines, deletes it. */
+/** Writes this file of finished operations on every machine, or deletes the file if no lines are given. */
 export function withFinishedFiles(stack: Stack, lines: readonly string[] = []): Stack {
   for (const machine of stack.cluster.machines) machine.finished = lines;
   return stack;

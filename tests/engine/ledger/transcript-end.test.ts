@@ -1,4 +1,4 @@
-/** Whether the transcript shows that the last `up` was interrupted. */
+/** Tests how an interrupted `up` is detected in the transcript. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** A refresh says what differs, and never sounds as if it had done a step. */
+/** A refresh reports what differs, and its messages never suggest that it has run a step. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { withRetired } from "../../../providers/engine/model/change-edits.ts";
@@ -19,7 +19,7 @@ import {
 const change = changeWithout(4, []);
 const world = healthyWorld(4);
 
-it("after a retirement, an API that started before its configuration was written", () => {
+it("reports an API that started before a retirement edited its configuration", () => {
   const old = withMaster(world, master(1), { configChanged: probedAt + 60 });
   const messages = masterConfig
     .plan(old, withRetired(change, { "master-9.example.com": "192.168.55.99" }))
@@ -31,7 +31,7 @@ it("after a retirement, an API that started before its configuration was written
   );
 });
 
-it("a master that the inventory has lost", () => {
+it("reports a master that is missing from the inventory", () => {
   const former = [fileFromBytes("/srv/hosts.before-101010-abcdef.cfg", Buffer.from(inventoryText(4)))];
   const messages = ansibleInventory
     .plan({ ...world, inventory: inventoryOfFile("/srv/hosts", inventoryText(3), { former }) }, change)

@@ -1,4 +1,4 @@
-/** The real looks, at hosts that a function plays. */
+/** The real fact cache and collectors, on fake hosts. */
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import { FactCache } from "../../../providers/engine/lifecycle/fact-cache.ts";
@@ -6,7 +6,7 @@ import type { Settings } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 
-/** @param answer what a host prints; where it throws, the host cannot be asked */
+/** @param answer returns a host's output, or throws to make the host unreachable */
 export function playedLooks(
   settings: Settings,
   answer: (question: { name: string; address: string; what: string; script: string }) => string | Promise<string>,

@@ -1,4 +1,4 @@
-/** The life of a resource on a fake session: its hosts are a list of work left, and it notes every command. */
+/** Tests a resource's lifecycle on a fake session, which has a list of remaining work and records every command. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
@@ -38,10 +38,10 @@ const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const four = mastersOf(4);
 const three = mastersOf(3);
 
-/** What a master says of its etcd and its API. */
+/** The probe output of a master with a healthy etcd and API. */
 const wellMaster = probed(masterParts(0, 4));
 
-/** Hosts on which flanneld is still to be restarted; a restart takes the host off the list. */
+/** A fake session. `left` lists the hosts on which flanneld still needs a restart, which removes the host from it. */
 class PlayedHosts extends Learning {
   readonly chain = retirementChain;
   readonly settings = changeWithout(4, [3]).settings;
@@ -55,21 +55,21 @@ class PlayedHosts extends Learning {
   );
   record = silentRecord;
   readonly commands: string[] = [];
-  /** Leave and restarts, in order. */
+  /** The calls of `permit` (as "leave") and the restarts, in order. */
   readonly events: string[] = [];
   readonly asked: { change: Change; begun: string[] }[] = [];
   permits = 0;
   forgot = 0;
   left: string[];
   world: World = removalPlanOf(4, [3]).world;
-  /** The host whose commands fail; the lock that somebody else holds. */
+  /** The host whose commands fail. `locked` means that another run holds the lock. */
   broken = "";
   locked = false;
-  /** Called on every look. */
+  /** Called whenever facts are collected. */
   seen: () => void = () => undefined;
-  /** Hosts whose answer to a restart is lost: before it took effect, or after. */
+  /** Hosts on which the response to a restart is lost, either before or after it takes effect. */
   readonly silent = new Map<string, "before" | "after">();
-  /** Whether a restart has its effect. */
+  /** If false, a restart has no effect. */
   works = true;
 
   constructor(...left: string[]) {
@@ -117,7 +117,7 @@ class PlayedHosts extends Learning {
   }
 }
 
-/** Who leaves by the change that was looked at. */
+/** Returns the leaving hosts of the change for which facts were collected. */
 const leavesIn = (asked: PlayedHosts["asked"][number] | undefined) => asked && addressesOf(leavingHosts(asked.change));
 const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "restart flanneld" });
 const label = (host: string): string => `${host}: restart flanneld`;
@@ -145,7 +145,7 @@ const update = async (provider: Provider, olds: Inputs, news: Inputs): Promise<I
 const read = async (provider: Provider, props: Inputs): Promise<Inputs> =>
   (await provider.read?.("id", props))?.props as Inputs;
 
-/** What the engine would save of a failed step. */
+/** The fields that Pulumi would store after a failed update. */
 interface Failure extends Error {
   readonly id?: string;
   readonly properties?: Inputs;
@@ -169,13 +169,13 @@ beforeEach(() => {
 afterEach(() => mock.reset());
 
 describe("check", () => {
-  it("first time: nothing is added to the inputs", async () => {
+  it("adds nothing to the inputs in the first run", async () => {
     const hosts = new PlayedHosts();
     assert.deepEqual(await checkInputs(playedProvider(hosts), {}, { masters: four }), { inputs: { masters: four } });
     assert.deepEqual(leavesIn(hosts.asked[0]), {});
   });
 
-  it("plans for those who leave, shows it, remembers their addresses, and touches nothing", async () => {
+  it("shows the plan for the leaving hosts, stores their addresses, and changes nothing", async () => {
     const hosts = new PlayedHosts(m0, m1);
     const found = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
     const leaving = { [m3]: "192.168.55.21" };
@@ -189,7 +189,7 @@ describe("check", () => {
     ]);
   });
 
-  it("the hash of every file to be edited goes into the inputs", async () => {
+  it("adds the hash of every file to be edited to the inputs", async () => {
     const before = fileFactsOf("/etc/x", "a\n");
     const plan = (): Step[] => [
       { do: "edit", host: m0, title: "t", edit: { before, after: "b\n" } },
@@ -203,7 +203,7 @@ describe("check", () => {
     assert.deepEqual(inputs["files"], { [`${m0}:/etc/x`]: before.sha256, [`${m1}:/etc/x`]: before.sha256 });
   });
 
-  it("what a kind carries goes into the inputs, and its plan is given it", async () => {
+  it("adds a resource's stored facts to the inputs, and passes them to its plan", async () => {
     const given: Inputs[] = [];
     const plan: ResourceKind["plan"] = (_world, _change, inputs) => {
       given.push({ ...inputs });
@@ -227,7 +227,7 @@ describe("check", () => {
     assert.deepEqual(inputs, { masters: three, stamp: "s", ledger: retiringLedger(leaving), lines });
     assert.deepEqual(given, [inputs]);
   });
-  it("what is refused carries nothing: it was not judged whether what is there may be remembered", async () => {
+  it("stores no facts if the change is refused", async () => {
     const judge = () => ({ refusals: refusalsSaying("no"), passing: [], notes: [] });
     const carry: ResourceKind["storedFacts"] = () => assert.fail("not asked");
     const { inputs } = await checkInputs(
@@ -238,7 +238,7 @@ describe("check", () => {
     assert.deepEqual(inputs, { masters: four });
   });
 
-  it("a host that left is remembered, and nothing is planned for it", async () => {
+  it("keeps a retired host in the ledger, and plans nothing for it", async () => {
     const hosts = new PlayedHosts();
     const olds = { masters: three, retired: { [m3]: "192.168.55.21" }, leaving: { [m3]: "192.168.55.21" } };
     const { inputs } = await checkInputs(playedProvider(hosts), olds, { masters: mastersOf(2) });
@@ -248,7 +248,7 @@ describe("check", () => {
       [{ [m2]: "192.168.55.13" }, retirementsIn(inputs)],
     );
   });
-  it("its part was undone by what came after it: an update follows, though its list is the same", async () => {
+  it("causes an update if a later resource has undone the work, although the host list is unchanged", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.learn({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
     const provider = playedProvider(hosts);
@@ -259,14 +259,14 @@ describe("check", () => {
     const outs = await update(provider, olds, inputs);
     assert.deepEqual([outs["pending"], await changes(provider, outs, { masters: three })], [[], false]);
   });
-  it("goes by the first of the chain: who is over is not planned for, whatever its own old list has", async () => {
+  it("follows Preflight's decision, and plans nothing for a superseded retirement", async () => {
     const hosts = new PlayedHosts();
     const ledger = updateOperations(retiringLedger({ [m3]: "192.168.55.21" }), () => ({ state: "superseded" }));
     hosts.learn({ decision: { ...noDecision, ledger } });
     const { inputs } = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
     assert.deepEqual([retirementsIn(inputs), leavesIn(hosts.asked[0])], [{}, {}]);
   });
-  it("what only names a host that the cluster knows no more is taken out where a master still stands", async () => {
+  it("removes a host that has left the cluster only where it is still listed as a master", async () => {
     const hosts = new PlayedHosts();
     const leaves = { [m3]: "192.168.55.21" };
     for (const [at, leaving] of [
@@ -283,7 +283,7 @@ describe("check", () => {
     }
   });
 
-  it("addresses in whatever form the map has them", () => {
+  it("reads the address from every supported form of input", () => {
     const cases: [string, string][] = [
       ["192.168.55.8", "192.168.55.8"],
       ["192.168.55.8:8443", "192.168.55.8"],
@@ -297,7 +297,7 @@ describe("check", () => {
     for (const [value, address] of cases) assert.equal(addressOfInput(value), address, value);
   });
 
-  it("what Preflight refuses is one failure with all sentences, control characters escaped", async () => {
+  it("combines Preflight's refusals into one failure, with control characters escaped", async () => {
     const judge = () => ({ refusals: refusalsSaying("one\x07", "two"), passing: [], notes: ["a note"] });
     const hosts = new PlayedHosts(m0);
     const { failures } = await checkInputs(
@@ -311,7 +311,7 @@ describe("check", () => {
     );
     assert.deepEqual(printedMessages, ["[FlannelNetwork] note: a note"]);
   });
-  it("judges with the masters of the last `up`, undefined at adoption", async () => {
+  it("passes the masters of the last `up` to the checks, or undefined in the first run", async () => {
     const before: unknown[] = [];
     const judge: ResourceKind["checkChange"] = (_world, _change, hosts) => {
       before.push(hosts);
@@ -322,7 +322,7 @@ describe("check", () => {
     await checkInputs(provider, { masters: four }, { masters: three });
     assert.deepEqual(before, [undefined, four]);
   });
-  it("what may pass by itself is waited for", async () => {
+  it("waits for a temporary refusal to clear", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     let looks = 0;
     const judge = () => ({ refusals: [], passing: looks++ === 0 ? refusalsSaying("the API restarts") : [], notes: [] });
@@ -336,7 +336,7 @@ describe("check", () => {
     assert.deepEqual([failures, looks], [undefined, 2]);
     assert.match(printedMessages[0] ?? "", /^\[FlannelNetwork\] waiting up to \d+ s: the API restarts$/);
   });
-  it("not beside something that lasts: both are told at once", async () => {
+  it("does not wait if there is also a permanent refusal, and reports both", async () => {
     const judge = () => ({
       refusals: refusalsSaying("lasting"),
       passing: refusalsSaying("the API restarts"),
@@ -349,7 +349,7 @@ describe("check", () => {
     );
     assert.match(failures?.[0]?.reason ?? "", /: 2 reasons, .*\n {2}1\. lasting\n {2}2\. the API restarts\n\nMore /);
   });
-  it("a plan that is refused is a failure, anything else is an error", async () => {
+  it("returns a refused plan as a failure, and throws any other error", async () => {
     const failing = (error: Error) =>
       checkInputs(
         playedProvider(new PlayedHosts(), {
@@ -366,7 +366,7 @@ describe("check", () => {
     );
     assert.equal((await failure(failing(new TypeError("x")))).name, "TypeError");
   });
-  it("what does not pass in a minute is refused with its sentence, and notes stay", async () => {
+  it("reports a temporary refusal that has not cleared after a minute, and keeps the notes", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"] });
     try {
       const hosts = new PlayedHosts(m0);
@@ -397,7 +397,7 @@ describe("check", () => {
       mock.timers.reset();
     }
   });
-  it("a plan whose facts are missing is a failure", async () => {
+  it("fails if the plan lacks facts that it needs", async () => {
     const plan = (): never => {
       throw new FactsUnavailable("lb-0 could not be asked: refused");
     };
@@ -414,11 +414,11 @@ describe("check", () => {
     ]);
   });
   for (const masters of ["master-0", undefined, null, [], ["10.0.0.1"], { [m0]: 1 }, { [m0]: null }])
-    it(`${JSON.stringify(masters)} is no map`, async () => {
+    it(`rejects ${JSON.stringify(masters)}, which is not a map of addresses`, async () => {
       const { failures } = await checkInputs(playedProvider(new PlayedHosts()), {}, { masters });
       assert.deepEqual(failures, [{ property: "masters", reason: "masters must be a map of host name to address" }]);
     });
-  it("what is done at every update is shown only when there will be one", async () => {
+  it("shows the steps of an `always` resource only if it will be updated", async () => {
     const provider = playedProvider(new PlayedHosts(m0), { always: true });
     await checkInputs(provider, { masters: four, stamp: "a" }, { masters: four, stamp: "a" });
     assert.deepEqual(printedMessages, []);
@@ -442,9 +442,9 @@ describe("diff", () => {
     ["another address", { masters: four }, { masters: { ...four, [m0]: "10.0.0.1" } }, true],
     ["a further input", { masters: four, stamp: "a" }, { masters: four, stamp: "b" }, true],
     ["a further input that was not there", { masters: four }, { masters: four, stamp: "b" }, true],
-    ["an input that nobody compares", { masters: four, other: 1 }, { masters: four, other: 2 }, false],
+    ["an input that is not compared", { masters: four, other: 1 }, { masters: four, other: 2 }, false],
     [
-      "files and retired hosts are no change",
+      "files and retired hosts are not a change",
       { masters: four },
       { masters: four, files: { a: "b" }, retired: { x: "y" } },
       false,
@@ -456,7 +456,7 @@ describe("diff", () => {
     it(what, async () => assert.equal(await changes(playedProvider(new PlayedHosts()), olds, news), changed));
 });
 
-describe("LoadBalancerPool carries the lines of haproxy's files", () => {
+describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
   const lb = "lb-0.example.com";
   const servers = (count: number): Record<string, string> =>
     Object.fromEntries(Object.entries(mastersOf(count)).map(([name, address]) => [name, `${address}:8443`]));
@@ -470,21 +470,21 @@ describe("LoadBalancerPool carries the lines of haproxy's files", () => {
   const key = "/etc/haproxy/haproxy.cfg backend atomic-openshift-api";
   const linesIn = (inputs: Inputs): string => (inputs["lines"] as Record<string, string>)[key] ?? "";
 
-  it("from what is seen", async () => {
+  it("reads them from the facts", async () => {
     const { inputs } = await checkInputs(of(new PlayedHosts()), {}, newsOf(4));
     for (const n of [0, 1, 2, 3]) assert.match(linesIn(inputs), new RegExp(`server {6}master${n} 192\\.168\\.55\\.`));
   });
-  it("and tells them to those that come after it in the same run, a blocked drain among them", async () => {
+  it("shares them with later resources of the run, which a blocked drain needs", async () => {
     const hosts = new PlayedHosts();
     const { inputs } = await checkInputs(of(hosts), {}, newsOf(4));
     assert.deepEqual(hosts.learnt.lines, { [lb]: inputs["lines"] });
-    // the lines are out, and a killed run has forgotten to say so
+    // A killed run has removed the lines without recording that.
     const later = new PlayedHosts();
     later.world = withMasterConfig(later.world, lb, (text) => text.replace(/ {4}server {6}master3 .*\n/, ""));
     await checkInputs(of(later), inputs, newsOf(3));
     assert.deepEqual(later.learnt.lines, { [lb]: inputs["lines"] });
   });
-  it("keeps what was remembered while the host cannot be asked, or a line is lost", async () => {
+  it("keeps the stored lines while the host is unreachable or a line is missing", async () => {
     const olds = (await checkInputs(of(new PlayedHosts()), {}, newsOf(4))).inputs;
     const hosts = new PlayedHosts();
     hosts.world = unreachable(hosts.world, lb);
@@ -495,7 +495,7 @@ describe("LoadBalancerPool carries the lines of haproxy's files", () => {
     assert.deepEqual((await checkInputs(of(hosts), olds, newsOf(4))).inputs["lines"], olds["lines"]);
     assert.match(printedMessages.join("\n"), /put the lost lines of master-2\.example\.com back/);
   });
-  it("is no change by itself, as long as nothing is pending", async () => {
+  it("does not treat different stored lines as a change, unless steps are pending", async () => {
     const olds = (await checkInputs(of(new PlayedHosts()), {}, newsOf(4))).inputs;
     const provider = of(new PlayedHosts());
     assert.equal(await changes(provider, { ...olds, pending: [] }, { ...olds, lines: { other: "text" } }), false);
@@ -503,7 +503,7 @@ describe("LoadBalancerPool carries the lines of haproxy's files", () => {
     assert.equal(await changes(provider, { ...olds, pending: ["x"] }, newsOf(4)), true);
     assert.equal(await changes(provider, { ...olds, pending: [] }, newsOf(3)), true);
   });
-  it("read tells a lost line as drift, pending, and one that has no place as drift alone", async () => {
+  it("read reports a missing line as drift, and marks it pending only if its backend still exists", async () => {
     const olds = (await checkInputs(of(new PlayedHosts()), {}, newsOf(4))).inputs;
     const lost = (text: string): string => text.replace(/ {4}server {6}master2 .*\n/, "");
     const hosts = new PlayedHosts();
@@ -524,7 +524,7 @@ describe("LoadBalancerPool carries the lines of haproxy's files", () => {
 });
 
 describe("update", () => {
-  it("what is declared no more is gone, and no change the next time", async () => {
+  it("drops an input that is no longer declared, so that the next run shows no change", async () => {
     const provider = playedProvider(new PlayedHosts());
     const news = { masters: three };
     const outs = await update(provider, { masters: three, stamp: "monday", snapshot: "kept" }, news);
@@ -535,9 +535,9 @@ describe("update", () => {
   });
   const olds = { masters: four, etcd: "known", pending: ["x"], unreachable: ["y"], files: { old: "1" } };
 
-  it("does the steps in order, each with leave, proves them, and leaves nothing pending", async () => {
+  it("runs the steps in order, calls permit before each, verifies them, and leaves nothing pending", async () => {
     const hosts = new PlayedHosts(m1, m0);
-    hosts.connections.sentTo.set(m1, 5); // by what came before in this run
+    hosts.connections.sentTo.set(m1, 5); // These commands were sent earlier in this run.
     const outs = await update(playedProvider(hosts, { liveOutputs: () => ({ fact: "new" }) }), olds, {
       masters: three,
     });
@@ -561,7 +561,7 @@ describe("update", () => {
     );
   });
 
-  describe("a lost answer", () => {
+  describe("after a lost response", () => {
     const restarts = (hosts: PlayedHosts) => hosts.commands.filter((command) => command.includes("restart"));
     beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
     const ended = async <T>(work: Promise<T>): Promise<T> => {
@@ -574,7 +574,7 @@ describe("update", () => {
       return work;
     };
 
-    it("is read back: the hosts show it done, so it was, and the run goes on; nobody is told twice", async () => {
+    it("continues without repeating the command if the hosts show that the step is done", async () => {
       const hosts = new PlayedHosts(m0, m1);
       hosts.silent.set(m0, "after");
       const messages: string[] = [];
@@ -601,7 +601,7 @@ describe("update", () => {
       );
     });
 
-    it("of what is still due is not repeated in this run: told with host, step and time, and kept for the next", async () => {
+    it("does not repeat an undone step, but reports host, step and time and leaves it pending", async () => {
       const hosts = new PlayedHosts(m0, m1);
       hosts.silent.set(m0, "before");
       const { message, properties } = await failure(ended(update(playedProvider(hosts), olds, { masters: three })));
@@ -621,7 +621,7 @@ describe("update", () => {
       assert.equal(restarts(hosts).length, 3);
     });
 
-    it("shows late: the hosts are asked until they show it", async () => {
+    it("polls the hosts if the effect appears late", async () => {
       const hosts = new PlayedHosts(m0);
       hosts.silent.set(m0, "before");
       setTimeout(() => (hosts.left = []), 5000);
@@ -630,7 +630,7 @@ describe("update", () => {
       assert.equal(restarts(hosts).length, 1);
     });
 
-    it("of a resource whose plan does not follow from what the hosts show, nothing can be read back", async () => {
+    it("does not check the hosts for an `always` resource", async () => {
       const hosts = new PlayedHosts(m0);
       hosts.silent.set(m0, "after");
       const { message, properties } = await failure(
@@ -641,7 +641,7 @@ describe("update", () => {
     });
   });
 
-  it("tells the record of each step and of the end, and the journals last, after a failure too", async () => {
+  it("writes each step and the result to the audit record, and the journals last, even after a failure", async () => {
     const hosts = new PlayedHosts(m0, m1);
     const messages: string[] = [];
     hosts.record = toldRecord(messages);
@@ -656,7 +656,7 @@ describe("update", () => {
     ]);
   });
 
-  it("looks before and after its steps, and leaves it to the session which facts are outdated", async () => {
+  it("collects facts before and after its steps, and leaves cache invalidation to the session", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.seen = () => hosts.events.push("look");
     await update(playedProvider(hosts), olds, { masters: three });
@@ -664,7 +664,7 @@ describe("update", () => {
     assert.ok(hosts.events.includes(m0));
   });
 
-  it("no leave, no step: somebody else holds the lock", async () => {
+  it("runs no step if another run holds the lock", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.locked = true;
     const { message, properties } = await failure(update(playedProvider(hosts), olds, { masters: three }));
@@ -672,14 +672,14 @@ describe("update", () => {
     assert.deepEqual([hosts.commands, properties?.["masters"], properties?.["pending"]], [[], four, [label(m0)]]);
   });
 
-  it("what is already so is not done again", async () => {
+  it("does not repeat work that is already done", async () => {
     const hosts = new PlayedHosts();
     const outs = await update(playedProvider(hosts), olds, { masters: three });
     assert.deepEqual([hosts.permits, hosts.commands, printedMessages], [0, [], []]);
     assert.deepEqual([outs["masters"], outs["pending"]], [three, []]);
   });
 
-  it("a record of an earlier change is kept as it is", async () => {
+  it("keeps the record of an earlier change", async () => {
     const earlier = { "master-9": { at: "2026-01-01T00:00:00.000Z", steps: [{ step: "s" }] } };
     const before = { ...olds, record: structuredClone(earlier) };
     const outs = await update(playedProvider(new PlayedHosts(m0)), before, { masters: three });
@@ -687,7 +687,7 @@ describe("update", () => {
     assert.deepEqual(before.record, earlier);
   });
 
-  it("fails in the middle: the old list, what is undone, what was done", async () => {
+  it("stores the old host list, the pending steps and the finished steps after a failure", async () => {
     const hosts = new PlayedHosts(m0, m1, m2);
     hosts.broken = m1;
     const error = await failure(update(playedProvider(hosts), olds, { masters: three, stamp: "s" }));
@@ -707,7 +707,7 @@ describe("update", () => {
     assert.deepEqual(hosts.left, [m1, m2]);
   });
 
-  it("and the next update goes on where it stopped", async () => {
+  it("continues a failed update where it stopped", async () => {
     const hosts = new PlayedHosts(m0, m1, m2);
     hosts.broken = m1;
     const provider = playedProvider(hosts);
@@ -728,7 +728,7 @@ describe("update", () => {
     );
   });
 
-  it("fails before it knows its steps: pending all the same", async () => {
+  it("stores a pending step even if it fails before it has a plan", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.seen = () => {
       throw new Error("no answer");
@@ -740,7 +740,7 @@ describe("update", () => {
     );
   });
 
-  it("every step done and the hosts still show it undone: failed", async () => {
+  it("fails if the hosts still show work to do after all steps have run", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.works = false;
     const { message, properties } = await failure(update(playedProvider(hosts), olds, { masters: three }));
@@ -748,7 +748,7 @@ describe("update", () => {
     assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
   });
 
-  it("what is due every time is not proved by a plan that is empty", async () => {
+  it("does not require an empty plan afterwards for an `always` resource", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.works = false;
     const outs = await update(playedProvider(hosts, { always: true, remember: () => ({ backups: 1 }) }), olds, {
@@ -757,7 +757,7 @@ describe("update", () => {
     assert.deepEqual([outs["pending"], outs["backups"]], [[], 1]);
   });
 
-  it("Preflight refuses at `up` as well, before anything is touched", async () => {
+  it("runs Preflight's checks during `up` too, before any change", async () => {
     const hosts = new PlayedHosts(m0);
     const judge = () => ({ refusals: refusalsSaying("one", "two"), passing: [], notes: [] });
     const error = await failure(update(playedProvider(hosts, { checkChange: judge }), olds, { masters: three }));
@@ -766,7 +766,7 @@ describe("update", () => {
     assert.deepEqual(error.properties?.["masters"], four);
   });
 
-  it("what passes by itself is waited for at `up` as well, on a fresh look", async () => {
+  it("waits for a temporary refusal during `up` too, and collects fresh facts", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     const hosts = new PlayedHosts(m0);
     const passing = [refusalsSaying("the API restarts"), []];
@@ -778,7 +778,7 @@ describe("update", () => {
     assert.equal(printedMessages[0], "[FlannelNetwork] waiting up to 60 s: the API restarts");
   });
 
-  it("hosts that cannot be asked after the work: not proved, and pending", async () => {
+  it("fails and stays pending if the hosts are unreachable during verification", async () => {
     const hosts = new PlayedHosts(m0);
     const plan = () => {
       if (hosts.left.length === 0) throw new FactsUnavailable("the cluster could not be asked: refused");
@@ -789,7 +789,7 @@ describe("update", () => {
     assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
   });
 
-  it("facts that are refused are no failure, nor are those that a fault of ours spoils: but that is told", async () => {
+  it("does not fail if computing the outputs is refused or hits a bug, but reports the bug", async () => {
     for (const [error, reported] of [
       [new Refusal("member-ambiguous", "two members fit"), false],
       [new TypeError("x is undefined"), true],
@@ -809,7 +809,7 @@ describe("update", () => {
   });
 });
 
-describe("update writes nothing that was not shown", () => {
+describe("update makes only the edits that the plan showed", () => {
   const before = fileFactsOf("/etc/x", "a\n");
   const edit = (host: string): Step => ({ do: "edit", host, title: "edit", edit: { before, after: "b\n" } });
   const attempt = async (files: Inputs | undefined) => {
@@ -838,7 +838,7 @@ describe("update writes nothing that was not shown", () => {
       assert.deepEqual(error.properties?.["pending"], [label(m0), `${m1}: edit`]);
       assert.deepEqual(error.properties["masters"], four);
     });
-  it("the very bytes that were shown", async () => {
+  it("proceeds if the file is exactly as it was shown", async () => {
     const { hosts } = await attempt({ [`${m1}:/etc/x`]: before.sha256 });
     assert.deepEqual(hosts.events.slice(0, 2), ["leave", m0]);
   });
@@ -846,14 +846,14 @@ describe("update writes nothing that was not shown", () => {
 
 describe("create", () => {
   const create = async (provider: Provider, inputs: Inputs) => provider.create(inputs);
-  it("adopts: observes, does what is left, and gives its id", async () => {
+  it("adopts the cluster, does any remaining work, and returns an id", async () => {
     const hosts = new PlayedHosts();
     const created = await create(playedProvider(hosts, { liveOutputs: () => ({ fact: 1 }) }), { masters: four });
     assert.equal(created.id, "flannelnetwork");
     assert.deepEqual(created.outs as Inputs, { masters: four, fact: 1, pending: [], record: {}, unreachable: [] });
     assert.deepEqual(hosts.commands, []);
   });
-  it("of a host whose retirement another state began: it leaves, and its steps are written down", async () => {
+  it("finishes and records a retirement that was started with another state", async () => {
     const hosts = new PlayedHosts(m0);
     const leaving = { [m3]: "192.168.55.21" };
     hosts.learn({ decision: decisionToRetire(leaving) });
@@ -870,25 +870,25 @@ describe("create", () => {
       hosts.asked.map(leavesIn),
       hosts.asked.map(() => leaving),
     );
-    // once it is done, it is over
+    // A finished retirement is not planned again.
     hosts.asked.length = 0;
     hosts.learn({ decision: noDecision });
     await checkInputs(provider, inputs, { masters: three });
     assert.deepEqual(hosts.asked.map(leavesIn), [{}]);
   });
-  describe("Preflight, the first of the chain, is asked who leaves", () => {
+  describe("Preflight decides which hosts leave", () => {
     const judge = () => ({ refusals: [], passing: [], notes: [] });
     const leaves = { [m3]: "192.168.55.21" };
     const first = (hosts: PlayedHosts, decision: Decision) =>
       playedProvider(hosts, { checkChange: judge, decide: () => Promise.resolve(decision) });
 
-    it("without a state too, and says so to all that come after it", async () => {
+    it("decides without a state too, and shares the decision with all later resources", async () => {
       const hosts = new PlayedHosts();
       const { inputs } = await checkInputs(first(hosts, decisionToRetire(leaves)), {}, { masters: three });
       assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaves) });
       assert.deepEqual(retirementsIn(hosts.learnt.decision), leaves);
     });
-    it("what is refused there is told alone", async () => {
+    it("reports only the decision's refusals if it has any", async () => {
       const provider = first(new PlayedHosts(), { ...noDecision, refusals: refusalsSaying("it has a new name") });
       const { failures } = await checkInputs(provider, { masters: four }, { masters: three });
       assert.deepEqual(failures, [
@@ -896,7 +896,7 @@ describe("create", () => {
       ]);
     });
   });
-  it("a failed one leaves no resource: neither id nor properties", async () => {
+  it("leaves no resource after a failure: neither an id nor properties", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.broken = m0;
     const error = await failure(create(playedProvider(hosts), { masters: four }));
@@ -908,7 +908,7 @@ describe("create", () => {
 describe("read", () => {
   const props = { masters: four, etcd: "known", pending: [label(m2)], record: { x: 1 } };
 
-  it("keeps what is pending, and adds what the hosts show undone, each once", async () => {
+  it("keeps the pending steps, and adds the steps that the hosts still need, without duplicates", async () => {
     const found = await read(playedProvider(new PlayedHosts(m2, m0)), props);
     assert.deepEqual(found, { ...props, pending: [label(m2), label(m0)], unreachable: [] });
     assert.deepEqual(
@@ -916,13 +916,13 @@ describe("read", () => {
       [m2, m0].map((host) => `[FlannelNetwork] ${drift(host)}`),
     );
   });
-  it("hosts that show nothing undone do not clear a failure", async () => {
+  it("keeps the pending steps of a failure even if the hosts show nothing to do", async () => {
     const provider = playedProvider(new PlayedHosts());
     const found = await read(provider, props);
     assert.deepEqual(found["pending"], [label(m2)]);
     assert.equal(await changes(provider, found, { masters: four }), true);
   });
-  it("a failed update, a refresh, and the next run: still a change", async () => {
+  it("still shows a change after a failed update and a refresh", async () => {
     const hosts = new PlayedHosts(m0);
     hosts.broken = m0;
     const provider = playedProvider(hosts);
@@ -933,12 +933,12 @@ describe("read", () => {
     assert.equal(await changes(provider, refreshed, { masters: three }), true);
     assert.equal(await changes(provider, refreshed, { masters: four }), true);
   });
-  it("touches nothing", async () => {
+  it("changes nothing", async () => {
     const hosts = new PlayedHosts(m0);
     await read(playedProvider(hosts), props);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
   });
-  it("of hosts that left nothing is asked", async () => {
+  it("does not query retired hosts", async () => {
     const hosts = new PlayedHosts();
     const retired = { [m3]: "192.168.55.21" };
     await read(playedProvider(hosts), { masters: three, retired, leaving: retired });
@@ -947,7 +947,7 @@ describe("read", () => {
       [{}, retired],
     );
   });
-  it("facts are taken anew; of hosts that do not answer the last known stay", async () => {
+  it("refreshes the outputs, but keeps their last values if a host is unreachable", async () => {
     const hosts = new PlayedHosts();
     const provider = playedProvider(hosts, { liveOutputs: () => ({ etcd: "new" }) });
     assert.equal((await read(provider, props))["etcd"], "new");
@@ -956,7 +956,7 @@ describe("read", () => {
     assert.equal(found["etcd"], "known");
     assert.deepEqual(found["unreachable"], [`${m1}: ${m1}: Timed out while waiting for handshake`]);
   });
-  it("an archive that is gone is pending", async () => {
+  it("marks a missing archive as pending", async () => {
     const provider = playedProvider(new PlayedHosts(m0), {
       always: true,
       lost: () => Promise.resolve(["the archive is gone"]),
@@ -964,7 +964,7 @@ describe("read", () => {
     assert.deepEqual((await read(provider, { ...props, pending: [] }))["pending"], ["the archive is gone"]);
   });
 
-  it("what no update mends is told as drift and is not pending", async () => {
+  it("reports drift that no update repairs, without marking it pending", async () => {
     const seen: unknown[] = [];
     const notes: ResourceKind["notes"] = (world, change, outputs) => {
       seen.push(world, stayingAs(change, "master"), outputs);
@@ -984,7 +984,7 @@ describe("read", () => {
   silent.seen = throwing;
   const cases: [what: string, provider: Provider][] = [
     ["the session", plainProvider(kindOf(new PlayedHosts()), throwing)],
-    ["the look", playedProvider(silent)],
+    ["collecting facts", playedProvider(silent)],
     ["the plan", playedProvider(new PlayedHosts(), { plan: throwing })],
     ["the notes", playedProvider(new PlayedHosts(), { notes: throwing })],
     [
@@ -993,9 +993,9 @@ describe("read", () => {
     ],
   ];
   for (const [what, provider] of cases)
-    it(`never throws, whatever does: ${what}`, async () =>
+    it(`does not throw if ${what} fails`, async () =>
       assert.deepEqual(await read(provider, props), { ...props, unreachable: ["no answer"] }));
-  it("not even for a state without properties", async () =>
+  it("does not throw for a state without properties", async () =>
     assert.deepEqual((await playedProvider(new PlayedHosts()).read?.("id", undefined))?.props, {
       pending: [],
       unreachable: [],
@@ -1003,7 +1003,7 @@ describe("read", () => {
 });
 
 describe("delete", () => {
-  it("forgets, and asks nobody", async () => {
+  it("only removes the resource from the state, and contacts no host", async () => {
     const provider = plainProvider(kindOf(new PlayedHosts()), () => assert.fail("a session was asked for"));
     assert.equal(await provider.delete?.("id", { masters: four }), undefined);
   });

@@ -1,16 +1,16 @@
-/** A resource looks at the hosts while the step of another one ends. */
+/** Tests a resource that collects facts while a step of another resource finishes. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { it } from "node:test";
 import { changeWithout, master } from "../../support/world.ts";
 import { playedLooks } from "./fake-facts.ts";
 
-it("a look that began before a step ended leaves no old facts to those that begin after it", async () => {
+it("facts that were requested before a step finished are not reused by later requests", async () => {
   const change = changeWithout(4, [3]);
   const balancers = new EventEmitter();
   const balancersAnswer = once(balancers, "answer");
   let standing = "before the step";
-  // a host's facts are the reason for which it fails
+  // Each probe fails, and its error message serves as the host's facts.
   const { looks } = playedLooks(change.settings, async ({ name }) => {
     const seen = standing;
     if (name in change.settings.loadBalancers) await balancersAnswer;

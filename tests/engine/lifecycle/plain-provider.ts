@@ -1,4 +1,4 @@
-/** A resource's provider as the program knows its properties: what no diff shows has its plain name. */
+/** Wraps a resource's provider so that its hidden properties are returned without the `__` prefix. */
 import type * as pulumi from "@pulumi/pulumi";
 import { type Properties, engineProvider, unhideProperties } from "../../../providers/engine/lifecycle/provider.ts";
 

@@ -1,4 +1,4 @@
-/** What the hosts must show before a step counts as done whose answer was lost. */
+/** Tests what the hosts must show before a step whose response was lost counts as done. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type FreshPlan, reasonUndone } from "../../../providers/engine/lifecycle/apply-read-back.ts";
@@ -21,11 +21,11 @@ import {
 const whyUndone = (step: Step, fresh: FreshPlan) => reasonUndone(step, fresh, retirementChain);
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
-/** By node-1 of the controllers' lease, as after the leaving one gave it up. */
+/** Gives the controllers' lease to master-1, as after the leaving master has released it. */
 const handed = (world: World): World => withCluster(world, { controllers: { "kube-scheduler": m1 } });
 const seen = (plan: Planner, world: World, change: Change): FreshPlan => ({ world, change, due: plan(world, change) });
 
-/** The first step of the kind that the chain comes to, with what was seen right before it, and its planner. */
+/** Finds the chain's first step of this kind, with its planner and the facts just before it. */
 function first(does: Step["do"], number = 0): { step: Step; plan: Planner; world: World; change: Change } {
   const removed = removalPlanOf(4, [3]);
   let world = removed.world;
@@ -41,7 +41,7 @@ function first(does: Step["do"], number = 0): { step: Step; plan: Planner; world
 const planners = (change: Change): Planner[] => [planAuthority, planDrain, ...change.removals.map(({ plan }) => plan)];
 
 describe("every step of a removal", () => {
-  it("is open as long as the hosts show it undone, and is not once they show it done", () => {
+  it("counts as undone until the hosts show its effect", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const kinds = new Set<string>();
     let now = handed(world);
@@ -63,7 +63,7 @@ describe("every step of a removal", () => {
     ])
       assert.ok(kinds.has(does), `${does} among ${[...kinds].join()}`);
   });
-  it("of the same kind on another host says nothing about this one", () => {
+  it("is not affected by a due step of the same kind on another host", () => {
     const { step, plan, world, change } = first("restart-master");
     const other: Step = { ...step, host: m0 };
     const due = plan(world, change).filter((step) => step.do !== "restart-master" || step.host === m1);
@@ -71,8 +71,8 @@ describe("every step of a removal", () => {
   });
 });
 
-describe("another master has come to lead the controllers since the plan was made", () => {
-  it("what is left is the same, in another order, and the restart whose answer was lost is found done", () => {
+describe("if the controllers' leader has changed since the plan was made", () => {
+  it("the remaining restarts are reordered, and the restart whose response was lost counts as done", () => {
     const { step, plan, world, change } = first("restart-master");
     const restarts = (state: World): string[] =>
       plan(state, change).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
@@ -85,7 +85,7 @@ describe("another master has come to lead the controllers since the plan was mad
   });
 });
 
-describe("what the plan takes for granted is asked besides", () => {
+describe("conditions that the plan does not cover are checked too", () => {
   const done = (does: Step["do"], spoil: (world: World) => World, number = 0): string | undefined => {
     const { step, plan, world, change } = first(does, number);
     return whyUndone(step, seen(plan, spoil(worldAfter(handed(world), step)), change));
@@ -108,7 +108,7 @@ describe("what the plan takes for granted is asked besides", () => {
       "flanneld is not active",
     );
   });
-  it("a master's etcd and API must have outlived flanneld's restart", () => {
+  it("a master's etcd and API must be healthy after flanneld's restart", () => {
     const readiness = { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" };
     assert.equal(done("restart-flannel", same), undefined);
     assert.equal(
@@ -120,13 +120,13 @@ describe("what the plan takes for granted is asked besides", () => {
       "its etcd is not healthy (nothing listens)",
     );
   });
-  it("the controllers' lease must be with another master, known by its name", () => {
+  it("another master, identified by name, must hold the controllers' lease", () => {
     for (const controllers of [{ "openshift-master-controllers": m0, "kube-scheduler": m3 }, {}])
       assert.match(
         done("disable-manifest", (world) => withCluster(world, { controllers })) ?? "",
         /^the controllers' lease is with /,
       );
-    // the API has none
+    // The API has no lease.
     assert.equal(
       done("disable-manifest", (world) => withCluster(world, { controllers: {} }), 1),
       undefined,
@@ -144,7 +144,7 @@ describe("what the plan takes for granted is asked besides", () => {
     );
     assert.match(done("balance", (world) => withBalancer(world, host, { stats: undefined })) ?? "", /^not seen UP: /);
   });
-  it("after a removal every member that stays must be well, and list it no more", () => {
+  it("after a member's removal, every remaining member must be healthy and must no longer list it", () => {
     assert.equal(
       done("remove-member", (world) => withEtcd(world, { healthy: false, detail: "it does not commit" }, m1)),
       `${m1}: it does not commit`,
@@ -153,7 +153,7 @@ describe("what the plan takes for granted is asked besides", () => {
     assert.equal(whyUndone(step, seen(plan, worldAfter(world, step), change)), undefined);
     assert.match(whyUndone(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
   });
-  it("a host that cannot be asked shows nothing", () => {
+  it("a step on an unreachable host does not count as done", () => {
     const { step, world, change } = first("restart-master");
     const due: Step[] = [];
     assert.equal(

@@ -1,6 +1,6 @@
 /**
- * States that the released commits wrote: each resource in them is what today's configuration declares, so that an
- * update changes nothing. (On the lab, `states.test.ts` opens them with the engine.)
+ * Each resource in the states of earlier releases must match what the current code declares, so that an upgrade changes
+ * nothing. On the lab, `states.test.ts` opens these states with Pulumi.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -31,7 +31,7 @@ function storedBy(commit: string): Resource[] {
   return checkpoint.latest.resources.filter(({ type }) => type.startsWith("pulumi-nodejs:dynamic/openshift:"));
 }
 
-/** The lab's configuration, as it was when the state was written in another checkout. */
+/** Rebuilds the lab's configuration as it was in the checkout that wrote the state. */
 function settingsAt(stored: readonly Resource[]): Settings {
   const { config } = parse(stackConfig(labHosts(4))) as { config: Record<string, unknown> };
   const asked = Object.fromEntries(
@@ -55,7 +55,7 @@ const silent = { pages: { log: { command: {} }, isDue: () => undefined, note: ()
 for (const commit of ["3785390", "ede7d90"])
   describe(`a state of ${commit}`, () => {
     const stored = storedBy(commit);
-    // these are not in those states: the first `up` creates them
+    // These resources are not in the old states. The first `up` creates them.
     const declared = declaredResources(retirementChain, settingsAt(stored)).filter(
       ({ kind }) => !["Controllers", "MasterReturn"].includes(kind.type),
     );

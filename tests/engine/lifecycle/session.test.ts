@@ -1,4 +1,4 @@
-/** What a session remembers of what it saw, on hosts that answer from a table. */
+/** Tests the session's cache of facts and its lock, on fake hosts. */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,20 +44,20 @@ const inventoryFile = join(sessionFolder, "hosts");
 writeFileSync(inventoryFile, inventoryText(3));
 after(() => rmSync(sessionFolder, { recursive: true }));
 
-/** A session whose hosts answer from the tables of a cluster from which master-3 was retired. */
+/** A session whose fake hosts form a cluster from which master-3 was retired. */
 class PlayedSession {
   readonly session: Session;
   readonly change: Change;
   asked: string[] = [];
   running = 0;
   most = 0;
-  /** Whose flannel still names the retired master. */
+  /** The node whose flannel configuration still lists the retired master. */
   naming = "";
   /** Hosts that have pods. */
   withPods: readonly string[] = [];
   readonly silent = new Set<string>();
 
-  /** Host → its answer when the lock is asked for. */
+  /** Returns a host's response to the request for the lock. */
   lockLine: (name: string) => string = () => "locked";
 
   constructor(count: number, acknowledge: readonly string[] = []) {
@@ -95,7 +95,7 @@ class PlayedSession {
     if (name.startsWith("lb")) return balancerParts(name, 3);
     return { ...masterParts(Object.keys(four).indexOf(name), 3), ...clusterParts(3, this.withPods) };
   }
-  /** Which nodes a look asks. */
+  /** Collects facts, and also returns the nodes that were queried. */
   async look(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {
     this.asked = [];
     const { world, change } = await this.session.look(this.change, new Set(retired), asks);
@@ -107,11 +107,11 @@ class PlayedSession {
   }
 }
 
-// as the hosts' clocks have it
+// Set the clock to the time that the fake hosts report.
 beforeEach(() => mock.timers.enable({ apis: ["Date"], now: probedAt * 1000 }));
 afterEach(() => mock.timers.reset());
 
-describe("a master that is gone", () => {
+describe("an unreachable master", () => {
   const asks = async (acknowledge: readonly string[], seconds: number) => {
     const seen = new PlayedSession(0, acknowledge);
     seen.silent.add(m3);
@@ -122,20 +122,20 @@ describe("a master that is gone", () => {
     assert.deepEqual(world.hosts[m3], { unreachable: `${m3} is silent` });
     return seen.asked.filter((name) => name === m3).length;
   };
-  it("is asked in every look", async () => assert.equal(await asks([], 1), 1));
-  it("is not asked again for five minutes where that is acknowledged", async () => {
+  it("is queried every time", async () => assert.equal(await asks([], 1), 1));
+  it("is not queried again for five minutes if it is acknowledged as gone", async () => {
     assert.equal(await asks([`host-gone:${m3}`], 299), 0);
     assert.equal(await asks([`host-gone:${m3}`], 300), 1);
   });
 });
 
 describe("nodes", () => {
-  it("are all in the world, and looked at 20 at a time", async () => {
+  it("are all in the World, and are queried 20 at a time", async () => {
     const seen = new PlayedSession(45);
     const { world, nodes } = await seen.look();
     assert.deepEqual([Object.keys(world.nodes).length, nodes.length, seen.most], [45, 45, 20]);
   });
-  it("are not visited while the control plane is as it always was, but for one that leaves", async () => {
+  it("are not queried if the control plane has never changed, except for a leaving node", async () => {
     const seen = new PlayedSession(3);
     const change = withNodesLeaving(withLeaving(seen.change, {}), asNodes({ [node(7)]: "10.1.1.7" }));
     await seen.session.look(change, new Set(), ["nodes", "leftovers"]);
@@ -146,7 +146,7 @@ describe("nodes", () => {
     const { world } = await seen.session.look(withRetired(change, { [m3]: "192.168.55.21" }));
     assert.equal(Object.keys(world.nodes).length, 3);
   });
-  it("two looks at the same time ask each node once", async () => {
+  it("are queried only once by two concurrent requests", async () => {
     const seen = new PlayedSession(30);
     await Promise.all([
       seen.session.look(seen.change),
@@ -157,13 +157,13 @@ describe("nodes", () => {
 
   const cases: [what: string, seconds: number, asks: readonly ExtraFacts[], asked: boolean][] = [
     ["a moment later", 0, [], false],
-    ["a moment later, for somebody who asks for nodes", 0, ["nodes"], false],
+    ["a moment later, if `nodes` is requested", 0, ["nodes"], false],
     ["minutes later", 599, [], false],
-    ["minutes later, for somebody who asks for nodes", 60, ["nodes"], true],
+    ["minutes later, if `nodes` is requested", 60, ["nodes"], true],
     ["ten minutes later", 600, [], true],
   ];
   for (const [what, seconds, asks, asked] of cases)
-    it(`${what}: ${asked ? "asked anew" : "not asked again"}, masters are`, async () => {
+    it(`${what}: ${asked ? "queried again" : "not queried again"}, while masters are always queried`, async () => {
       const seen = new PlayedSession(2);
       await seen.look();
       mock.timers.tick(seconds * 1000);
@@ -172,7 +172,7 @@ describe("nodes", () => {
       assert.deepEqual([nodes.length, Object.keys(world.nodes).length], [asked ? 2 : 0, 2]);
       assert.ok(seen.asked.includes(m0));
     });
-  it("a step on a node: that one is asked again, whoever asks; a step that failed too", async () => {
+  it("are queried again after a step on that node, even if the step failed", async () => {
     const seen = new PlayedSession(3);
     await seen.look();
     await seen.session.step(() => Promise.resolve(), node(1));
@@ -182,7 +182,7 @@ describe("nodes", () => {
     await seen.session.step(() => Promise.resolve(), m0);
     assert.deepEqual((await seen.look()).nodes, []);
   });
-  it("one that does not answer does not cost every look a time-out", async () => {
+  it("are not retried on every request if they are unreachable", async () => {
     const seen = new PlayedSession(2);
     seen.silent.add(node(1));
     const { world } = await seen.look();
@@ -197,7 +197,7 @@ describe("nodes", () => {
 describe("after a step", () => {
   const balancers = Object.keys(settingsWith(four).loadBalancers);
   const [lb0 = ""] = balancers;
-  // the cluster is asked on the first master that stays
+  // The cluster is queried through the first remaining master.
   const cluster = m0;
   const everything = [...Object.keys(four), ...balancers, cluster];
   const cases: [changes: ChangedFacts, host: string, asked: readonly string[]][] = [
@@ -210,20 +210,20 @@ describe("after a step", () => {
     ["everything", lb0, everything],
   ];
   for (const [changes, host, asked] of cases)
-    it(`on ${host} that changes ${changes}: that is asked anew`, async () => {
+    it(`on ${host} that changes ${changes}, only the invalidated facts are collected again`, async () => {
       const seen = new PlayedSession(1);
       await seen.look();
       await seen.session.step(() => Promise.resolve(), host, changes);
       await seen.look();
       assert.deepEqual(seen.asked.toSorted(), asked.toSorted());
     });
-  it("during one that does not say what it changes, a look asks everything anew", async () => {
+  it("a step that does not declare its changes sees only fresh facts", async () => {
     const seen = new PlayedSession(1);
     await seen.look();
     await seen.session.step(() => seen.look(), m0);
     assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
   });
-  it("one that says so begins with what is known; what it saw itself is outdated at its end", async () => {
+  it("a step that declares its changes starts with cached facts, and invalidates them when it finishes", async () => {
     const seen = new PlayedSession(1);
     await seen.look();
     await seen.session.step(() => seen.look(), m3, "host");
@@ -231,7 +231,7 @@ describe("after a step", () => {
     await seen.look();
     assert.deepEqual(seen.asked, [m3]);
   });
-  it("the budgets are the cluster's: a step on a host leaves them, one in the cluster does not", async () => {
+  it("the PDBs are invalidated by a step on the cluster, but not by a step on a host", async () => {
     const seen = new PlayedSession(1);
     seen.withPods = [m3];
     const { budgets } = (await seen.look(["budgets"])).world;
@@ -241,7 +241,7 @@ describe("after a step", () => {
     await seen.session.step(() => Promise.resolve(), m3, "cluster");
     assert.notEqual((await seen.look(["budgets"])).world.budgets, budgets);
   });
-  it("what no step has outdated serves for a minute", async () => {
+  it("facts that no step has invalidated are cached for a minute", async () => {
     const seen = new PlayedSession(1);
     await seen.look();
     mock.timers.tick(59_000);
@@ -254,12 +254,12 @@ describe("after a step", () => {
 });
 
 describe("a host that was retired earlier", () => {
-  it("is not visited, and out of the change, when nothing names it", async () => {
+  it("is not queried, and is dropped from the change, if nothing refers to it", async () => {
     const seen = new PlayedSession(2);
     const { leaving } = await seen.look([], [m3]);
     assert.deepEqual([leaving, seen.asked.includes(m3)], [[], false]);
   });
-  it("is in the change while a node's flannel names it, however silent it is itself", async () => {
+  it("stays in the change while a node's flannel lists it, even if it is unreachable", async () => {
     const seen = new PlayedSession(2);
     seen.silent.add(m3);
     seen.naming = node(1);
@@ -276,14 +276,18 @@ describe("a host that was retired earlier", () => {
   });
 });
 
-describe("what was seen in the 30 s before the lock was taken", () => {
+describe("facts from the 30 s before the lock was taken", () => {
   const cases: [what: string, line: (name: string) => string, isAskedAnew: boolean][] = [
-    ["stands if no run has had the lock for a day", () => "locked 86400", false],
-    ["is asked anew if a run had it in that time", () => "locked 20", true],
-    ["is asked anew if a run had it on one master only", (name) => (name === m0 ? "locked 20" : "locked 86400"), true],
-    ["is asked anew if whole seconds cannot tell", () => "locked 31", true],
-    ["is asked anew if a host's clock was set back", () => "locked -3600", true],
-    ["is asked anew if the hosts do not say", () => "locked", true],
+    ["are kept if no run has held the lock for a day", () => "locked 86400", false],
+    ["are collected again if a run held the lock in that time", () => "locked 20", true],
+    [
+      "are collected again if a run held it on one master",
+      (name) => (name === m0 ? "locked 20" : "locked 86400"),
+      true,
+    ],
+    ["are collected again if whole seconds are too imprecise", () => "locked 31", true],
+    ["are collected again if a host's clock was set back", () => "locked -3600", true],
+    ["are collected again if the hosts report no time", () => "locked", true],
   ];
   for (const [what, line, isAskedAnew] of cases)
     it(what, async () => {
@@ -298,7 +302,7 @@ describe("what was seen in the 30 s before the lock was taken", () => {
     });
 });
 
-describe("the permit to change something", () => {
+describe("the permit to change a host", () => {
   const archive = join(sessionFolder, "archive");
   const transcript = join(archive, "transcript.jsonl");
   const entries = () =>
@@ -306,7 +310,7 @@ describe("the permit to change something", () => {
       .split("\n")
       .slice(0, -1)
       .map((line) => JSON.parse(line) as RecordEntry);
-  /** The locks that were asked for, with what the transcript held then. */
+  /** Builds a session that records the transcript's content at each request for the lock. */
   const permitted = (line = "locked") => {
     const session = new Session(
       retirementChain,
@@ -331,7 +335,7 @@ describe("the permit to change something", () => {
     rmSync(archive, { recursive: true, force: true });
   });
 
-  it("begins the run's record, once, when the lock is held and before anything else", async () => {
+  it("starts the audit record once, right after the lock is taken", async () => {
     const { session, asked, permit } = permitted();
     assert.equal(existsSync(transcript), false, "who only looks has no record");
     await Promise.all([permit(), permit()]);
@@ -346,14 +350,14 @@ describe("the permit to change something", () => {
       ["run begin", "run end"],
     );
   });
-  it("is refused before any lock is asked for when the transcript cannot be written", async () => {
+  it("is refused before the lock is requested if the transcript cannot be written", async () => {
     mkdirSync(transcript, { recursive: true });
     const { session, asked, permit } = permitted();
     await assert.rejects(permit(), { name: "Refusal", message: /transcript\.jsonl.*nothing was touched/ });
     assert.deepEqual(asked, []);
     await session.close();
   });
-  it("a run that another one keeps out has no line", async () => {
+  it("writes nothing to the transcript if another run holds the lock", async () => {
     const { session, permit } = permitted("held by run x");
     mock.timers.reset();
     mock.timers.enable({ apis: ["Date", "setTimeout"] });

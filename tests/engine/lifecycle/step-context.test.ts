@@ -1,4 +1,4 @@
-/** A step's own query of the cluster: a missing answer must not look like an empty list. */
+/** When a step queries the cluster, a missing response must not look like an empty list. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";

@@ -1,4 +1,4 @@
-/** For sessions that are no sessions: nothing is written down, and no journal waits. */
+/** Parts for fake sessions, which write no audit record and no journal. */
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { RunRecord } from "../../../providers/remote/record/run-record.ts";
@@ -13,7 +13,7 @@ export const silentRecord: Unrecorded = {
   require: () => undefined,
 };
 
-/** What a resource tells it, one line each. */
+/** Returns a fake audit record that appends one line to `messages` for each call. */
 export function toldRecord(messages: string[]): Unrecorded {
   return {
     ...silentRecord,
@@ -27,7 +27,7 @@ export function toldRecord(messages: string[]): Unrecorded {
   };
 }
 
-/** They learn as a session does. */
+/** A base class that stores shared facts as a real session does. */
 export class Learning {
   readonly driver = sshDriver;
   learnt: SharedFacts = noSharedFacts;

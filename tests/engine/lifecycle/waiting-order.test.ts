@@ -1,4 +1,4 @@
-/** Which resources wait for which, and what must not depend on the order of those that run at the same time. */
+/** Tests the dependencies between resources, and that the order of parallel resources does not affect the result. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -17,7 +17,7 @@ import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";
 
 type BalancerSort = "reloads" | "restarts" | "command";
 
-/** The load balancers are called lb-0, lb-1, … */
+/** The load balancers are named lb-0, lb-1 and so on. */
 function settingsWithBalancers(sorts: readonly BalancerSort[]): Settings {
   const entries = sorts.map((sort, n): [string, object] => [
     `lb-${n}`,
@@ -31,7 +31,7 @@ const poolLabel = (n: number): string => `LoadBalancerPool lb-${n}`;
 const allAwaited = (order: ReadonlyMap<string, readonly string[]>, label: string): string[] =>
   (order.get(label) ?? []).flatMap((other) => [other, ...allAwaited(order, other)]);
 
-describe("the turns of load balancers", () => {
+describe("the batches of load balancers", () => {
   const cases: [what: string, sorts: BalancerSort[], turns: string][] = [
     ["none", [], ""],
     ["the first goes alone", ["reloads", "reloads"], "0 1"],
@@ -47,8 +47,8 @@ describe("the turns of load balancers", () => {
     });
 });
 
-describe("who waits for whom", () => {
-  it("the snapshot goes beside the backup, the controllers beside the load balancers", () =>
+describe("the dependencies between resources", () => {
+  it("the snapshot runs in parallel with the backup, and the controllers with the load balancers", () =>
     assert.deepEqual(
       [...waitingOrder(retirementChain, settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10),
       [
@@ -68,7 +68,7 @@ describe("who waits for whom", () => {
   it("without load balancers, the drain waits for the controllers", () =>
     assert.deepEqual(waitingOrder(retirementChain, settingsWithBalancers([])).get("NodeDrain"), ["Controllers"]));
 
-  it("with any load balancers: nothing is changed before both backups, and from the drain on each waits for all", () => {
+  it("nothing is changed before both backups, and from the drain on each resource waits for all earlier ones", () => {
     const sort = fc.constantFrom<BalancerSort>("reloads", "restarts", "command");
     fc.assert(
       fc.property(fc.array(sort, { maxLength: 6 }), (sorts) => {
@@ -88,7 +88,7 @@ describe("who waits for whom", () => {
   });
 });
 
-describe("a run that has to be whole", () => {
+describe("the check for skipped resources", () => {
   const settings = settingsWithBalancers(["reloads", "reloads", "reloads", "command"]);
   const backedUp = ["Preflight", "MasterBackup", "EtcdSnapshot", "CertificateAuthority"];
   const check = (label: string, checked: readonly string[]): void =>
@@ -102,14 +102,14 @@ describe("a run that has to be whole", () => {
       label,
     );
 
-  it("does not miss what only runs beside a resource", () => {
+  it("does not require a resource that only runs in parallel", () => {
     check("EtcdSnapshot", ["Preflight"]);
     check(poolLabel(0), backedUp);
     check(poolLabel(2), [...backedUp, poolLabel(0)]);
   });
-  it("nor an administrator's command, which this provider never checks", () =>
+  it("does not require a `kind: command` load balancer, which this provider never checks", () =>
     check("NodeDrain", [...backedUp, "Controllers", ...[0, 1, 2].map(poolLabel)]));
-  it("misses all that a resource waits for, directly or not", () => {
+  it("requires all direct and indirect dependencies", () => {
     assert.throws(
       () => check("CertificateAuthority", ["Preflight", "MasterBackup"]),
       /leaves out EtcdSnapshot, without/,
@@ -121,7 +121,7 @@ describe("a run that has to be whole", () => {
   });
 });
 
-it("the plan, its details and its hash are the same in whichever order the resources were checked", async () => {
+it("the plan, its details and its hash do not depend on the order in which the resources were checked", async () => {
   const { world, change } = removalPlanOf(4, [3]);
   const resources = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({
     kind,

@@ -1,4 +1,4 @@
-/** Etcd on hosts that are no masters, on all of them or on some: adopted, and the whole retirement of a master. */
+/** Tests adoption and a master's retirement where some or all etcd members run on hosts that are not masters. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
@@ -48,7 +48,7 @@ const refusalsTold = (world: World, change: Change, before?: Record<string, stri
   return [...refusals, ...passing];
 };
 
-/** Every step of the chain, each on what the hosts show after the one before. */
+/** Runs every step of the chain, planning each from the facts that the previous step leaves. */
 function carriedOut(world: World, change: Change): { steps: (readonly [string, Step])[]; then: World } {
   let then = world;
   const steps = declaredResources(retirementChain, change.settings).flatMap(({ kind, inputs }) =>
@@ -69,8 +69,8 @@ function staysAsItIs(places: EtcdHosts): void {
   assert.deepEqual(left(then, change), []);
 }
 
-describe("etcd on hosts of its own", () => {
-  it("is adopted, and its snapshot comes from one of them", () => {
+describe("etcd on dedicated hosts", () => {
+  it("is adopted, and the snapshot is taken on an etcd host", () => {
     const { world, change } = seen(threeApart, []);
     assert.deepEqual(refusalsTold(world, change), []);
     const steps = planSnapshot(world, change);
@@ -81,7 +81,7 @@ describe("etcd on hosts of its own", () => {
     assert.match(steps.at(-1)?.commands?.[0] ?? "", new RegExp(`--endpoints https://${etcdAddress(2)}:2379 `));
   });
 
-  it("keeps all its members when a master leaves: nothing of it changes", () => {
+  it("is unchanged when a master leaves", () => {
     const { world, change } = seen(threeApart, [3]);
     assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
     const { steps, then } = carriedOut(world, change);
@@ -91,7 +91,7 @@ describe("etcd on hosts of its own", () => {
     assert.deepEqual(left(then, change), []);
   });
 
-  it("keeps etcd's authority when the first master leaves; OpenShift's serial goes along", () => {
+  it("keeps its CA when the first master leaves, while the OpenShift CA's serial is handed over", () => {
     const { world, change } = seen(threeApart, [0]);
     assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
     const { steps, then } = carriedOut(world, change);
@@ -103,14 +103,14 @@ describe("etcd on hosts of its own", () => {
     assert.deepEqual(left(then, change), []);
   });
 
-  it("is asked for by name where nobody has declared it", () => {
+  it("is reported by host name if its hosts are not declared", () => {
     const { world, change } = seen(threeApart, [], [], false);
     assert.deepEqual(refusalsTold(world, change), [
       `no master runs a member of etcd, and theirs is at ${clientUrlsOn(threeApart).join(", ")}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
     ]);
   });
 
-  it("an ill member stops a removal, on whichever host it is", () => {
+  it("blocks a removal if a member on any host is unhealthy", () => {
     const { world, change } = seen(threeApart, [3]);
     const facts = world.hosts[etcdHost(1)] as MasterFacts;
     const ill = {
@@ -124,7 +124,7 @@ describe("etcd on hosts of its own", () => {
     );
   });
 
-  it("two masters are few, however many members there are", () => {
+  it("does not make two masters enough, however many members it has", () => {
     const { world, change } = seen(threeApart, [2, 3]);
     assert.deepEqual(refusalsTold(world, change, mastersOf(count)), [
       "2 masters are left: acknowledge `below-three-masters` to accept it",
@@ -133,9 +133,9 @@ describe("etcd on hosts of its own", () => {
 });
 
 describe("etcd on two of four masters and one other host", () => {
-  it("a master without a member leaves: nothing of etcd changes", () => staysAsItIs(mixed));
+  it("etcd is unchanged when a master without a member leaves", () => staysAsItIs(mixed));
 
-  it("a master with a member leaves: it is removed, and the other host's etcd.conf names it no more", () => {
+  it("a leaving master's member is removed from etcd and from the other host's etcd.conf", () => {
     const risks = ["below-three-masters", "even-members"];
     const { world, change } = seen(mixed, [1], risks);
     assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
@@ -150,14 +150,14 @@ describe("etcd on two of four masters and one other host", () => {
 });
 
 describe("etcd on one of four masters", () => {
-  it("is adopted as it is", () => {
+  it("is adopted unchanged", () => {
     const { world, change } = seen(singleMember, []);
     assert.deepEqual(refusalsTold(world, change), []);
   });
 
-  it("a master without a member leaves: nothing of etcd changes", () => staysAsItIs(singleMember));
+  it("etcd is unchanged when a master without a member leaves", () => staysAsItIs(singleMember));
 
-  it("its master cannot leave", () => {
+  it("the master with the only member cannot leave", () => {
     const { world, change } = seen(singleMember, [0]);
     assert.deepEqual(refusalsTold(world, change, mastersOf(count)), [
       "etcd runs on master-0.example.com alone: let openshift-ansible add members on hosts that stay, run `pulumi up`, and retire then",

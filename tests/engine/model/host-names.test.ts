@@ -1,7 +1,4 @@
-/**
- * Who is who: hosts with other names in the cluster, in etcd and for themselves, and the whole retirement of one of
- * them.
- */
+/** Tests adoption and retirement of hosts whose names differ between the configuration, the cluster, etcd and the host. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
@@ -40,17 +37,17 @@ const count = 4;
 const all = [0, 1, 2, 3];
 
 interface NamesOfHosts {
-  /** As the configuration has it. */
+  /** The name in the configuration. */
   readonly declared: (n: number) => string;
-  /** As the cluster has it. */
+  /** The name of the Node. */
   readonly node: (n: number) => string;
-  /** As `hostname` says it; `hostname -f` is `master-N.example.com`, as etcd has it. */
+  /** The output of `hostname`. `hostname -f` and etcd both use `master-N.example.com`. */
   readonly hostname?: (n: number) => string;
-  /** A line of the inventory. */
+  /** The host's line in the inventory. */
   readonly line?: (n: number) => string;
 }
 
-/** A healthy cluster of these names, as the hosts show themselves. */
+/** Builds the facts of a healthy cluster that uses these names. */
 function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
   const { declared, node, hostname = master, line = master } = names;
   const { settings, removals, planners } = removalPlanOf(count, []).change;
@@ -125,7 +122,7 @@ for (const [shape, names] of Object.entries(namings))
       const isOther = names.declared(1) !== names.node(1);
       assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
     });
-    it("4→3: nothing is refused, and nothing that OpenShift reads names the host afterwards", () => {
+    it("retires one of four masters, and no file that OpenShift reads refers to it afterwards", () => {
       const { world, change, before } = seen([3], names, hostNamesOf(seen([], names).change));
       assert.deepEqual(judge(world, change, before).refusals, []);
       const steps = [planDrain, ...change.removals.map(({ plan }) => plan)].flatMap((plan) => plan(world, change));
@@ -152,7 +149,7 @@ for (const [shape, names] of Object.entries(namings))
     });
   });
 
-it("a host that leaves, and is not known by the name that the cluster has for it: refused", () => {
+it("refuses to retire a host that cannot be matched with its name in the cluster", () => {
   const { world, change, before } = seen([3], {
     declared: master,
     node: (n) => `cloud-${n}`,
@@ -162,7 +159,7 @@ it("a host that leaves, and is not known by the name that the cluster has for it
   ]);
 });
 
-it("two Nodes that a host may be: refused, with both; that which it was before is taken without asking", () => {
+it("refuses and lists both Nodes if two match a host, unless one of them was recorded earlier", () => {
   const names: NamesOfHosts = {
     declared: (n) => `ocp-m${n}`,
     node: (n) => `master-${n}`,
@@ -184,7 +181,7 @@ it("two Nodes that a host may be: refused, with both; that which it was before i
   assert.deepEqual(with2(hostNamesOf(seen([], names).change)), []);
 });
 
-describe("APIs and load balancers on port 443, the controllers on 8444 as ever", () => {
+describe("APIs and load balancers on port 443, with the controllers on the default port 8444", () => {
   const on443 = (text: string): string => text.replaceAll(":8443", ":443");
   const hosts = (leaving: readonly number[]) => {
     const { world, change } = removalPlanOf(count, leaving);
@@ -206,7 +203,7 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
     const { refusals, passing } = judge(world, change, undefined);
     assert.deepEqual([...refusals, ...passing], []);
   });
-  it("4→3: the API goes off at its own port, and the others are out of the pools while they restart", () => {
+  it("stops the leaving API on its own port, and takes the others out of the pools while they restart", () => {
     const { world, change } = hosts([3]);
     const { refusals, passing } = judge(world, change, mastersOf(count));
     assert.deepEqual([...refusals, ...passing], []);
@@ -222,7 +219,7 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
       assert.match(commands.join("\n"), /set server atomic-openshift-api\/master\d state drain/);
     }
   });
-  it("a load balancer's own command that is told another port is refused", () => {
+  it("refuses a `kind: command` load balancer that is configured with another port", () => {
     const { world, change } = hosts([]);
     const messageFrom = (apiPort: number) => {
       const command = { kind: "command", set: "true", verify: "true", apiPort, environment: {} } as const;
@@ -237,7 +234,7 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
   });
 });
 
-it("the roles of each host are asked for a few times, however many Nodes there are", () => {
+it("reads each host's roles only a few times, however many Nodes there are", () => {
   const { world, change } = removalPlanOf(count, [3]);
   const asked = (nodes: number): number => {
     let times = 0;
@@ -250,7 +247,7 @@ it("the roles of each host are asked for a few times, however many Nodes there a
       },
     });
     const stays = { ...stayingHosts(change), ...Object.fromEntries(names.map((name) => [name, host()])) };
-    // none has a master's name, so all are looked through for each master
+    // No Node has a master's name, so all Nodes are searched for each master.
     const { cluster } = withCluster(world, {
       nodes: names.map((name) => ({ name, ready: true, unschedulable: false })),
     });

@@ -11,7 +11,7 @@ const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "
 const apart = (host: string): Step => ({ ...restart(host), apart: true });
 const joining = (host: string): Step => ({ ...restart(host), beside: true });
 
-/** Hosts of each chain, e.g. `[["a"], ["b", "b"]]`. */
+/** Reduces the stages to the hosts of each chain, such as `[["a"], ["b", "b"]]`. */
 const stagesInBrief = (stages: readonly ScheduleStage[]) =>
   stages.map(({ chains }) => chains.map((chain) => chain.map(({ host }) => host)));
 
@@ -53,7 +53,7 @@ describe("scheduleOf", () => {
       );
     });
 
-  it("flannel: masters one by one before the nodes, which are a chain each", () => {
+  it("updates flannel on the masters one by one, and then on the nodes in one chain each", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const stages = scheduleOf(planFlannel(world, change), 10);
     const last = stages.at(-1) ?? assert.fail();
@@ -68,7 +68,7 @@ describe("scheduleOf", () => {
       );
   });
 
-  it("every step once; each host's in their order; nothing beside a step that goes alone", () => {
+  it("schedules every step once, keeps each host's order, and runs nothing in parallel with a serial step", () => {
     const host = fc.constantFrom("a", "b", "c", "d", "e");
     const step = fc.oneof(host.map(backup), host.map(restart), host.map(apart));
     fc.assert(
@@ -79,7 +79,7 @@ describe("scheduleOf", () => {
         assert.equal(all.length, steps.length);
         const of = (name: string, some: readonly Step[]) => some.filter((step) => step.host === name);
         for (const name of ["a", "b", "c", "d", "e"]) assert.deepEqual(of(name, all), of(name, steps));
-        // no step crosses one that runs alone
+        // No step is moved past a step that runs alone.
         const place = new Map(stages.flatMap(({ chains }, at) => chains.flat().map((step) => [step, at] as const)));
         for (const [at, step] of steps.entries())
           if (at > 0) assert.ok((place.get(step) ?? -1) >= (place.get(steps[at - 1] ?? step) ?? 0));

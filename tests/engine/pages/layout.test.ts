@@ -1,4 +1,4 @@
-/** A page never cuts a command, a path or a name: administrators copy them. */
+/** A page never splits a command, a path or a name, because administrators copy them. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -13,7 +13,7 @@ const item = fc.array(fc.oneof({ weight: 4, arbitrary: anyWord }, { weight: 1, a
 });
 
 describe("a list on a page", () => {
-  it("has each name, path and command in one piece, on lines of a screen", () => {
+  it("keeps each name, path and command in one piece, on lines that fit the screen", () => {
     fc.assert(
       fc.property(fc.array(item, { minLength: 1, maxLength: 4 }), fc.constantFrom(Infinity, 1, 2, 4), (items, most) => {
         const lines = labelledItems(
@@ -34,7 +34,7 @@ describe("a list on a page", () => {
       { numRuns: 300, seed: 20261224 },
     );
   });
-  it("puts a command that does not fit beside the label below it", () =>
+  it("moves a command below the label if it does not fit beside it", () =>
     assert.deepEqual(labelledItems(label, [`\`${"x".repeat(60)}\` on master-0`]), [
       `    ${label}`,
       `             \`${"x".repeat(60)}\``,

@@ -1,4 +1,4 @@
-/** The plan's first lines when nodes are retired. */
+/** Tests the first lines of a plan that retires nodes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planHtml } from "../../../commands/documents/plan-html.ts";
@@ -16,7 +16,7 @@ const ofMaster = planOf(world, change, mastersOf(4), { notes: ["a note"] });
 const worker = (n: number): string => `worker-${n}.example.com`;
 const workers = (count: number): string[] => Array.from({ length: count }, (_, n) => worker(n));
 
-/** A master leaves too, so that the page is as full as it gets. @param renamed lines whose Nodes have other names */
+/** A master leaves too, so that the page is as full as possible. @param renamed hosts whose Nodes have other names */
 function retiring(lines: number, nodes: number, renamed: readonly string[] = []): Plan {
   const leavingNodes = asNodes(Object.fromEntries(workers(lines).map((name, n) => [name, `192.0.2.${n}`])));
   const called = Object.fromEntries(
@@ -58,7 +58,7 @@ describe("the warning that most nodes are retired", () => {
     assert.ok(!("warnings" in planDocument(retiring(5, 10), new Date())));
   });
 
-  it("leaves the page within its screen", () => {
+  it("does not make the page longer than one screen", () => {
     for (const renamed of [[], workers(100)]) {
       const lines = planPage(retiring(100, 100, renamed), "footer").split("\n");
       assert.ok(lines.length <= 40 && lines.every((line) => line.length <= 76), lines.join("\n"));
@@ -66,8 +66,8 @@ describe("the warning that most nodes are retired", () => {
   });
 });
 
-describe("a line with another name than its Node", () => {
-  it("has that Node in the headline", () => {
+describe("a declared node whose Node has a different name", () => {
+  it("is shown with its Node's name in the headline", () => {
     assert.match(
       outlineOf(retiring(1, 10, [worker(0)])).title,
       /Retire the node worker-0\.example\.com \(192\.0\.2\.0\), which is the Node ip-10-0-0-0\.ec2\.internal$/,
@@ -75,7 +75,7 @@ describe("a line with another name than its Node", () => {
     assert.doesNotMatch(outlineOf(retiring(1, 10)).title, /Node/);
   });
 
-  it("comes first among many", () => {
+  it("is listed first if there are many nodes", () => {
     assert.match(
       outlineOf(retiring(60, 200, [worker(59)])).title,
       /Retire 60 nodes: worker-59 \(Node ip-10-0-0-0\.ec2\.internal\), worker-0, worker-1, /,

@@ -1,4 +1,4 @@
-/** What people see: each page whole, as text, for a screen of 80 columns of which the engine takes four. */
+/** Tests the full text of each page, for a terminal of 80 columns, of which Pulumi uses four for indentation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { endPage } from "../../../providers/engine/pages/end-page.ts";
@@ -55,7 +55,7 @@ describe("the plan", () => {
     every file and command: --diff`,
     );
   });
-  it("counts the load balancers turn by turn", () => {
+  it("adds up the time of the load balancers batch by batch", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const secondsWithThird = (restart: boolean): number | undefined => {
       const plan = planOf(world, change, mastersOf(4));
@@ -90,12 +90,12 @@ describe("the plan", () => {
     [4, 3, 3, "etcd 3 of 4 healthy → 3: one may fail, none before"],
     [5, undefined, 4, "etcd 5 of 5 healthy → 4: one may fail, 2 before"],
   ] as const)
-    it(`of ${count} masters${dead === undefined ? "" : ", one of them dead"}: who may fail is counted of the healthy ones`, () => {
+    it(`of ${count} masters${dead === undefined ? "" : ", one of them dead"} computes the fault tolerance from the healthy members`, () => {
       const { world, change } = removalPlanOf(count, [leaves], ["even-members", `host-gone:${master(leaves)}`]);
       const seen = dead === undefined ? world : unreachable(world, master(dead));
       assert.equal(outlineOf(planOf(seen, change, mastersOf(count))).standing.split(" · ")[1], line);
     });
-  it("counts once the time that resources share", () => {
+  it("counts the time of parallel resources only once", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const part = (type: string, seconds: number, beside?: string, host = m3): PlannedPart => ({
       type,
@@ -117,12 +117,12 @@ describe("the plan", () => {
       planPage(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4))),
       "Nothing to do: 4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready.",
     ));
-  it("… and what is left to a person all the same", () =>
+  it("with nothing to do still shows the manual follow-up", () =>
     assert.equal(
       planPage(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4), { left: ["restart them"] })),
       "Nothing to do: 4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready.\n    left to you   restart them",
     ));
-  it("is no longer than a screen, whatever there is to be known", () => {
+  it("fits on one screen, however many notes there are", () => {
     const { world, change } = removalPlanOf(6, [3, 4, 5], ["below-three-masters", "even-members"]);
     const many = Array.from({ length: 50 }, (_, n) => `${n} ${"a long sentence about a host ".repeat(10)}`);
     const page = planPage(planOf(world, change, mastersOf(6), { notes: many, left: many }), "more");
@@ -133,17 +133,17 @@ describe("the plan", () => {
 });
 
 describe("a refusal", () => {
-  it("of one reason is a sentence", () =>
+  it("with one reason is a single sentence", () =>
     assert.equal(
       refusalPage(refusalsSaying("m-1 is down: start it")),
       `refused, nothing was touched: m-1 is down: start it${manualEnd()}`,
     ));
-  it("of several has them in their order, and not hundreds", () => {
+  it("with several reasons lists them in order, up to a limit", () => {
     const page = refusalPage(refusalsSaying(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
     assert.match(page, /^refused, nothing was touched: 100 reasons, to be mended in this order\n {2}1\. reason 0\n/);
     assert.match(page, /\n {2}12\. reason 11\n {2}… and 88 more reasons\n\nMore in \S+$/);
   });
-  it("has the line that accepts its risks, beside those that are accepted", () => {
+  it("shows an `acknowledge` line with the new risks and those already accepted", () => {
     const { world, change } = removalPlanOf(3, [2], ["even-members", "local-data:m-9"]);
     const { refusals } = runPreflightChecks(world, change, mastersOf(3));
     assert.equal(refusals.length, 1);
@@ -152,16 +152,16 @@ describe("a refusal", () => {
       /this risk, make this the only `acknowledge` line of Pulumi\.<stack>\.yaml \(docs\/risks\.md\):\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nMore under "etcd" in \S+$/,
     );
   });
-  it("for too few masters offers the way back before the risk", () => {
+  it("for too few masters suggests undoing the change before it offers the risk", () => {
     const { world, change } = removalPlanOf(3, [2]);
     const page = refusalPage(provedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
     assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
   });
-  it("ends with each place of the manual that explains a reason, once", () => {
+  it("ends with the manual's sections for its reasons, each listed once", () => {
     const reasons = (["quorum-lost", "no-room", "member-ill"] as const).map((code) => new Refusal(code, "so"));
     assert.equal(refusalPage(reasons).split("3. so")[1], manualEnd("etcd") + manualEnd("Backups and room").slice(1));
   });
-  it("says what it means to give up a host that may be alive, and offers nothing that belongs to another way out", () => {
+  it("explains the risk of `host-gone` for a host that may be running, and offers no unrelated remedy", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const before = mastersOf(4);
     const page = (name: string) =>
@@ -174,7 +174,7 @@ describe("a refusal", () => {
   });
 });
 
-it("the end of a run", () => {
+it("the summary at the end of a run", () => {
   const page = endPage({
     retired: ["master-3.example.com"],
     adopted: [],
@@ -199,7 +199,7 @@ it("the end of a run", () => {
   );
 });
 
-it("the end of a run: the follow-up has at most three lines, and points to the report", () => {
+it("the summary's follow-up has at most three lines, and points to the report", () => {
   const record = { at: "", reachable: true, stillNamed: [], notMended: [], notSwept: ["node-0"], destroy: [] };
   const credential = { path: "/root/.kube/config", what: "", rotation: "OpenShift's CA" } as const;
   const findings = ["/etc/hosts", "/etc/resolv.conf", "/etc/fstab"].flatMap((what) =>

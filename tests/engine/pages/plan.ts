@@ -1,4 +1,4 @@
-/** A plan of the healthy cluster of the tests. */
+/** Builds a plan for the healthy test cluster. */
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { leavingHostNames } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
@@ -6,7 +6,7 @@ import type { Plan } from "../../../providers/engine/pages/outline.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 
-/** As the checks of all resources find it. */
+/** Returns the plan that the checks of all resources would produce. */
 export function planOf(world: World, change: Change, before: Plan["before"], more: Partial<Plan> = {}): Plan {
   const { notes, routine = [], left = [] } = judge(world, change, before);
   const parts = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({

@@ -1,4 +1,4 @@
-/** The final report: what is kept of it and how it is told. */
+/** Tests what the final report stores, and how it is rendered. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CredentialFacts, FoundCredential } from "../../../providers/cluster/credentials/facts.ts";
@@ -52,8 +52,8 @@ const retiredHost = (more: Partial<RetiredHost> = {}): RetiredHost => ({
 const messageFrom = (more: Partial<RetiredHost> = {}): string =>
   renderReport(name, retirementRecord(retiredHost(more))).join("\n");
 
-describe("a host that was looked at", () => {
-  it("is kept without anything but names", () =>
+describe("the report on a reachable host", () => {
+  it("stores names only, and no content", () =>
     assert.deepEqual(retirementRecord(retiredHost()), {
       at: "2026-11-25T00:00:00.000Z",
       stillNamed: [],
@@ -111,7 +111,7 @@ describe("a host that was looked at", () => {
         "find /var/lib/etcd -xdev -type f -exec shred -u -- {} +",
       ],
     }));
-  it("is told by kind, with the latest end, the commands, and one line for each rotation", () =>
+  it("groups credentials by kind, with the latest expiry, the commands, and one line for each rotation", () =>
     assert.equal(
       messageFrom(),
       `${name} is retired. Nothing that was looked at names it any more.
@@ -131,7 +131,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
   etcd's CA: ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml
   All of it: each of the others, and every Secret of the cluster's applications`,
     ));
-  it("who still names it: what a resource had to mend loudly, the rest with what to do, and where nobody could look", () => {
+  it("highlights references that a resource missed, and lists the other references and the unsearched places", () => {
     const findings = [
       finding("/etc/hosts", { left: "delete the line" }),
       finding("/etc/haproxy/haproxy.cfg", { fixedBy: "LoadBalancerPool" }),
@@ -141,17 +141,17 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
       /^master-3\.example\.com is retired\. It is still named in:\n {2}STILL THERE: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: LoadBalancerPool had to take it out\n {2}\/etc\/hosts:7 on master-0: delete the line\nNot looked at:\n {2}node-0 \(no route\)\n/,
     );
   });
-  it("an answer that is not whole, or without openssl, is told as such", () =>
+  it("mentions an incomplete response or a missing openssl", () =>
     assert.match(
       messageFrom({ seen: { ...seen, whole: false, openssl: false } }),
       /there now \(its answer or the search was cut short, .*; it has no openssl: .*\):/,
     ));
-  it("nothing is there: nothing to destroy and nothing to rotate", () =>
+  it("lists nothing to destroy or rotate if the host has no credentials", () =>
     assert.equal(
       messageFrom({ seen: { found: [], openssl: true, whole: true } }),
       `${name} is retired. Nothing that was looked at names it any more.\nRetiring ended none of the credentials on it; these are there now:\n  none of those that are known`,
     ));
-  it("once they were destroyed, it says so of what is left", () => {
+  it("reports that credentials were destroyed, and lists the rest", () => {
     const { destroyed, ...record } = retirementRecord(retiredHost({ destroyed: true }));
     assert.equal(destroyed, true);
     assert.deepEqual(record, retirementRecord(retiredHost()));
@@ -160,7 +160,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
       /^The credentials on it were destroyed; left are backups .* holds:\n {2}cluster/m,
     );
   });
-  it("a command line names 40 files at most", () => {
+  it("puts at most 40 files on one command line", () => {
     const many = Array.from({ length: 90 }, (_, n) =>
       found(`/etc/origin/master/${n}.key`, {}, "/etc/origin/master/*.key"),
     );
@@ -170,7 +170,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
       [40, 40, 10],
     );
   });
-  it("an item to review has its reason, and no command", () => {
+  it("gives a reason, but no command, for an item to review", () => {
     const item = found(`/backup/${name}`, { handling: "review", reason: "it is on NFS" });
     const record = retirementRecord(retiredHost({ seen: { ...seen, found: [item] } }));
     assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
@@ -178,9 +178,9 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
   });
 });
 
-describe("a host that is gone", () => {
+describe("the report on a host that is gone", () => {
   const gone = retirementRecord(retiredHost({ seen: { unreachable: "Timed out" } }));
-  it("is taken for the owner of everything in the table", () => {
+  it("assumes that the host has every credential in the table", () => {
     assert.equal(gone.reachable, false);
     const all = table.flatMap(({ files = [], folders = [] }) => [...files, ...folders]);
     assert.deepEqual(
@@ -188,14 +188,14 @@ describe("a host that is gone", () => {
       all,
     );
   });
-  it("gets commands that check the file system, backups last, and none for what a person must check", () => {
+  it("has commands that check the file system, backups last, and none for items that need a review", () => {
     for (const command of gone.destroy)
       assert.match(command, /^find \/.* -xdev -type f \\\( -fstype xfs .* -exec shred/);
     assert.match(gone.destroy.at(-1) ?? "", /^find \/backup\/master-3\.example\.com \/var\/lib\/etcd -xdev/);
     for (const { path, handling } of gone.credentials)
       assert.equal(gone.destroy.join(" ").split(" ").includes(path), handling !== "review", path);
   });
-  it("and told so, with every rotation", () => {
+  it("states that assumption, and lists every rotation", () => {
     const text = renderReport(name, gone).join("\n");
     assert.match(text, /^It could not be looked at \(Timed out\): assume that whoever has its disks/m);
     assert.match(text, /only destroyed, once it is under your hands again, on master-3/);

@@ -17,7 +17,7 @@ const edit = (before: string, after: string, path = "/etc/origin/master/master-c
 });
 const canary = "CANARYcanary1";
 
-describe("a secret's value is masked, its key stays", () => {
+describe("a secret's value is masked, but its name is shown", () => {
   const yaml = [
     `bindPassword: ${canary}`,
     `"bindPassword": "${canary}"`,
@@ -66,9 +66,9 @@ describe("a secret's value is masked, its key stays", () => {
   ])
     for (const prefix of ["+", "-", " "])
       it(`${prefix}${line}`, () => assert.equal(maskLine(prefix + line), `${prefix}[masked]`));
-  it("a blob behind a key", () =>
+  it("masks a base64 value after a name", () =>
     assert.doesNotMatch(maskLine(`+    certificate-authority-data: ${"QUJD".repeat(20)}`), /QUJDQUJD/));
-  describe("exactly", () => {
+  describe("the exact output", () => {
     const blob = "QUJD".repeat(20);
     const cases: [line: string, shown: string][] = [
       [`    stats auth admin:${canary}`, "    stats auth [masked]"],
@@ -98,12 +98,12 @@ describe("a secret's value is masked, its key stays", () => {
     for (const [line, shown] of cases) it(line, () => assert.equal(maskLine(line), shown));
   });
 
-  describe("a key over several lines", () => {
+  describe("a multi-line PEM key", () => {
     const body = "QUJD".repeat(16);
     const [begin, end] = ["-----BEGIN RSA PRIVATE KEY-----", "-----END RSA PRIVATE KEY-----"];
     const pem = (last: string, lines = 1) => `${begin}\n${`${body}\n`.repeat(lines)}${last}\n${end}\n`;
     const shown = (before: string, after: string) => diffOf(edit(before, after)).split("\n").slice(2);
-    it("its short last line, as it was and as it will be", () =>
+    it("is masked in its short last line, before and after the edit", () =>
       assert.deepEqual(shown(`a: 1\n${pem("U0hPUlQx")}z: 1\n`, `a: 1\n${pem("U0hPUlQy")}z: 1\n`), [
         "@@ -2,5 +2,5 @@",
         " [masked]",
@@ -113,15 +113,15 @@ describe("a secret's value is masked, its key stays", () => {
         " [masked]",
         " z: 1",
       ]));
-    it("a hunk that begins inside it", () => {
+    it("is masked in a hunk that starts inside it", () => {
       const text = (z: number) => `${pem("U0hPUlQx", 4)}z: ${z}\n`;
       assert.deepEqual(shown(text(1), text(2)), ["@@ -6,3 +6,3 @@", " [masked]", " [masked]", "-z: 1", "+z: 2"]);
     });
-    it("a hunk that begins at its last line", () => {
+    it("is masked in a hunk that starts at its last line", () => {
       const text = (z: number) => `${pem("U0hPUlQx", 4)}y: 1\nz: ${z}\n`;
       assert.deepEqual(shown(text(1), text(2)), ["@@ -7,3 +7,3 @@", " [masked]", " y: 1", "-z: 1", "+z: 2"]);
     });
-    it("a hunk that ends inside it, and the next one behind it", () => {
+    it("is masked if one hunk ends inside it and the next starts after it", () => {
       const text = (n: number) => `a: ${n}\n${pem("U0hPUlQx", 9)}z: ${n}\n`;
       assert.deepEqual(shown(text(1), text(2)), [
         "@@ -1,3 +1,3 @@",
@@ -136,18 +136,18 @@ describe("a secret's value is masked, its key stays", () => {
         "+z: 2",
       ]);
     });
-    it("one key goes and another comes, the last line of both", () => {
+    it("is masked in both last lines if one key replaces another", () => {
       const other = pem("U0hPUlQy").replaceAll("RSA ", "");
       const diff = shown(`a: 1\n${pem("U0hPUlQx")}z: 1\n`, `a: 1\n${other}z: 1\n`);
       assert.doesNotMatch(diff.join("\n"), /U0hPUlQ|QUJD|-----/);
       assert.deepEqual([diff.at(1), diff.at(-1)], [" a: 1", " z: 1"]);
     });
-    it("what is not between is shown", () => {
+    it("does not hide text outside its BEGIN and END lines", () => {
       const text = (n: number) => `a: 1\n${pem("U0hPUlQx")}b: ${n}\nc: 1\n${pem("U0hPUlQx")}`;
       const diff = shown(text(1), text(2));
       assert.deepEqual(diff.slice(3), ["-b: 1", "+b: 2", " c: 1", " [masked]"]);
     });
-    it("wherever an edit is, nothing of the key shows and the edit does", () =>
+    it("is never shown, wherever the edit is, while the edit itself is shown", () =>
       fc.assert(
         fc.property(
           fc.integer({ min: 0, max: 6 }),
@@ -173,13 +173,13 @@ describe("a secret's value is masked, its key stays", () => {
     ["addresses", "://:a".repeat(100_000)],
     ["quotes", `password="${'\\"'.repeat(100_000)}`],
   ] as const)
-    it(`a hostile line of ${what} takes no time`, () => {
+    it(`masks a hostile line of ${what} quickly`, () => {
       const taken = effort(2000, () => diffOf(edit("a\n", `${line}\n`)));
       assert.ok(taken < 2000, `${taken} ms of the processor's time`);
     });
 });
 
-describe("what is no secret is shown", () => {
+describe("text that is not a secret is shown", () => {
   for (const line of [
     "-    server      master3 192.168.55.21:8443 check",
     "-  - https://master-3.example.com:2379",
@@ -224,7 +224,7 @@ describe("diffOf", () => {
       ].join("\n"),
     ));
 
-  it("what is not secret can be applied", () =>
+  it("can be applied as a patch if it has no secrets", () =>
     fc.assert(
       fc.property(
         fc.array(fc.nat(6), { minLength: 1, maxLength: 30 }),
@@ -237,24 +237,24 @@ describe("diffOf", () => {
       ),
     ));
 
-  it("a last line without its end", () => {
+  it("handles a last line without a newline", () => {
     const diff = unified(edit("a\nb", "a\nc"));
     assert.deepEqual(diff.split("\n").slice(3), [" a", "-b", "+c"]);
   });
 
-  it("control characters of a host are shown as such", () => {
+  it("escapes control characters in a host's file", () => {
     const diff = diffOf(edit("a\n\x1b[2Jb\x07\u202e\nc\n", "a\nd\r\nc\n"));
     assert.match(diff, /^-\\x1b\[2Jb\\x07\\u202e$/m);
     assert.match(diff, /^\+d\\x0d$/m);
     assert.doesNotMatch(diff, /[\0-\x09\x0b-\x1f\x7f-\x9f\u202e]/);
   });
 
-  it("a path with control characters too", () => {
+  it("escapes control characters in a path", () => {
     const diff = diffOf(edit("a\n", "b\n", "/etc/\x1b[31mx"));
     assert.doesNotMatch(diff, /\x1b/);
   });
 
-  it("a line of 4 MiB is cut, and says so", () => {
+  it("truncates a line of 4 MiB, and marks it as truncated", () => {
     const [line = ""] = diffOf(edit("a\n", `${"x y".repeat(100_000)}\n`))
       .split("\n")
       .slice(-1);
@@ -262,14 +262,14 @@ describe("diffOf", () => {
     assert.match(line, /…$/);
   });
 
-  it("the secrets beside an edit do not show", () => {
+  it("masks the secrets near an edit", () => {
     const secrets = `bindDN: x\n    bindPassword: ${canary}\n    masterCount: 4\n    stats auth admin:${canary}\n`;
     const diff = diffOf(edit(secrets, secrets.replace("masterCount: 4", "masterCount: 3")));
     assert.match(diff, /^\+ {4}masterCount: 3$/m);
     assert.doesNotMatch(diff, new RegExp(canary));
   });
 
-  it("a secret that is itself edited shows as a change and nothing more", () => {
+  it("shows that an edited secret has changed, but not its value", () => {
     const diff = diffOf(edit(`p:\n  bindPassword: ${canary}old\n`, `p:\n  bindPassword: ${canary}new\n`));
     assert.deepEqual(diff.split("\n").slice(-2), ["-  bindPassword: [masked]", "+  bindPassword: [masked]"]);
   });
@@ -297,9 +297,9 @@ describe("render", () => {
     assert.match(text, /^ {7}\+ETCD_INITIAL_CLUSTER=.*,master-2\.example\.com=https:\/\/192\.168\.55\.13:2380$/m);
   });
 
-  it("nothing for no steps", () => assert.equal(renderSteps([]), ""));
+  it("renders nothing if there are no steps", () => assert.equal(renderSteps([]), ""));
 
-  it("nothing of a host reaches the terminal as control", () => {
+  it("sends no control character from a host to the terminal", () => {
     const evil: Step = {
       do: "edit",
       host: "h\x1b[1m",
@@ -319,7 +319,7 @@ describe("render", () => {
     assert.doesNotMatch(text, new RegExp(canary));
   });
 
-  it("editsOf and labelOf", () => {
+  it("editsOfStep and stepLabel", () => {
     const steps = planMembership(world, change);
     assert.equal(steps.flatMap(editsOfStep).length, 3);
     const first = steps[0] ?? assert.fail();

@@ -1,9 +1,13 @@
-/** EtcdMembership's plan: the steps of each situation, in their order. */
+/** Tests EtcdMembership's plan: the steps for each situation, and their order. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { leavingHostNames } from "../../../providers/engine/model/change-hosts.ts";
+import { decideRemovals } from "../../../providers/cluster/etcd/quorum.ts";
+import { leavingHostNames, stayingMasters } from "../../../providers/engine/model/change-hosts.ts";
+import { memberOfHost, matchingMembers, observedMembers } from "../../../providers/engine/model/members.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
+import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
 import { hasMoveLeader, planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import {
   healthyWorld,
@@ -14,7 +18,9 @@ import {
   withEtcd,
   withMaster,
   worldAfter,
+  etcdConfText,
 } from "../../support/world.ts";
+import { briefSteps, withEtcdVersion } from "../plan-helpers.ts";
 
 const brief = (step: Step): string => {
   const short = (host: string) => host.slice(0, host.indexOf("."));
@@ -261,4 +267,196 @@ it("which etcd has move-leader", () => {
   const having = ["3.3.0", "3.3.27", "3.4.27", "3.10.1", "4.0.0", "", "unknown"];
   const without = ["3.2.32", "3.1.9", "3.0.0", "2.3.8"];
   assert.deepEqual([...having, ...without].filter(hasMoveLeader), having);
+});
+
+describe("retiring one of four masters", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("the member by its id through a survivor, then its pod, then the survivors' etcd.conf", () => {
+    const steps = planMembership(world, change);
+    assert.deepEqual(briefSteps(steps), [
+      `remove-member ${master(0)}`,
+      `disable-manifest ${master(3)}`,
+      ...[0, 1, 2].map((n) => `edit ${master(n)}`),
+    ]);
+    const [removal, pod, ...edits] = steps;
+    assert.ok(removal?.do === "remove-member" && pod?.do === "disable-manifest");
+    assert.equal(removal.member, memberIdOf(3));
+    assert.match(removal.title, /, https:\/\/192\.168\.55\.21:2380\)/);
+    assert.deepEqual(removal.commands, [`etcdctl member remove ${memberIdOf(3)}`]);
+    assert.match(removal.title, /\); judged anew right before, then prove 3 healthy members$/);
+    assert.deepEqual([pod.manifest, pod.port, pod.lease], ["etcd.yaml", 2379, false]);
+    for (const [n, step] of edits.entries()) {
+      assert.ok(step.do === "edit");
+      assert.equal(step.edit.before.text, etcdConfText(n, 4));
+      assert.equal(step.edit.after, etcdConfText(n, 3));
+    }
+  });
+
+  it("the member is gone: only its pod and the files are left", () => {
+    const done = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
+    assert.deepEqual(
+      planMembership(done, change).map((step) => step.do),
+      ["disable-manifest", "edit", "edit", "edit"],
+    );
+  });
+
+  const lost1 = unreachable(world, master(1));
+  it("a survivor while a member is still to be removed: refused by the quorum's rules", () =>
+    assert.throws(
+      () => planMembership(lost1, change),
+      (error) => {
+        assert.ok(error instanceof Refusal && !(error instanceof FactsUnavailable));
+        assert.match(error.message, /^refusing to remove a member while survivor master-1/);
+        return true;
+      },
+    ));
+});
+
+describe("who is who in etcd", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const members =
+    (world.hosts[master(0)] as { etcd?: { members: Parameters<typeof memberOfHost>[2] } }).etcd?.members ?? [];
+
+  it("by the exact host of the peer URL first, whatever the name", () => {
+    const renamed = members.map((member, n) => ({ ...member, name: n === 0 ? master(3) : `etcd-${n}` }));
+    assert.equal(memberOfHost(master(3), change, renamed)?.id, memberIdOf(3));
+  });
+  it("an unstarted one has only its peer URL", () => {
+    const unstarted = members.map((member, n) =>
+      n === 3 ? { ...member, name: "", clientURLs: [], started: false } : member,
+    );
+    assert.equal(memberOfHost(master(3), change, unstarted)?.id, memberIdOf(3));
+    const steps = planMembership(withEtcd(world, { members: unstarted }), change);
+    assert.match(steps[0]?.title ?? "", new RegExp(`^remove etcd member ${memberIdOf(3)} \\(unstarted, `));
+  });
+  it("by name where no URL fits", () => {
+    const elsewhere = members.map((member, n) =>
+      n === 3 ? { ...member, peerURLs: ["https://10.1.1.1:2380"] } : member,
+    );
+    assert.equal(memberOfHost(master(3), change, elsewhere)?.id, memberIdOf(3));
+  });
+  it("an address that only begins alike is another host's", () => {
+    const near = members.map((member, n) =>
+      n === 3 ? { ...member, name: "x", peerURLs: ["https://192.168.55.210:2380"] } : member,
+    );
+    assert.equal(memberOfHost(master(3), change, near), undefined);
+  });
+  it("two that fit: refused, with both ids", () => {
+    const twice = [...members, { ...members[3], id: "abc", name: "again" } as (typeof members)[number]];
+    const refusal = { name: "Refusal", message: new RegExp(`2 etcd members fit ${master(3)}: ${memberIdOf(3)}, abc;`) };
+    assert.throws(() => memberOfHost(master(3), change, twice), refusal);
+    assert.deepEqual(
+      matchingMembers(master(3), change, twice).map(({ id }) => id),
+      [memberIdOf(3), "abc"],
+    );
+    assert.throws(() => planMembership(withEtcd(world, { members: twice }), change), refusal);
+  });
+});
+
+describe("the leader leaves", () => {
+  const { change } = removalPlanOf(4, [3]);
+  const world = withEtcdVersion("3.4.27", healthyWorld(4, [master(3)], 3));
+  it("leadership moves to a survivor before the removal", () => {
+    const [move, remove] = planMembership(world, change);
+    assert.ok(move?.do === "move-leader" && remove?.do === "remove-member");
+    assert.deepEqual([move.host, move.member, move.to], [master(3), memberIdOf(3), memberIdOf(0)]);
+    assert.deepEqual(move.commands, [`etcdctl move-leader ${memberIdOf(0)}`]);
+  });
+  it("once another leads, only the removal is left", () => {
+    const [move] = planMembership(world, change);
+    assert.equal(planMembership(worldAfter(world, move ?? assert.fail()), change)[0]?.do, "remove-member");
+  });
+  it("a survivor that leads stays the leader", () =>
+    assert.equal(planMembership(healthyWorld(4, [master(3)], 1), change)[0]?.do, "remove-member"));
+  it("to the first healthy survivor, not to another one that leaves", () => {
+    const { change: two } = removalPlanOf(5, [0, 1]);
+    const moves = planMembership(withEtcdVersion("3.4.27", healthyWorld(5, leavingHostNames(two), 1)), two).flatMap(
+      (step) => (step.do === "move-leader" ? [[step.host, step.member, step.to]] : []),
+    );
+    assert.deepEqual(moves, [[master(1), memberIdOf(1), memberIdOf(2)]]);
+  });
+  it("beside an unhealthy survivor: refused, as Preflight does", () =>
+    assert.throws(() => planMembership(withEtcd(world, { healthy: false }, master(0)), change), {
+      name: "Refusal",
+      message: `refusing to remove a member while survivor ${master(0)} (${memberIdOf(0)}) is not healthy: repair it first`,
+    }));
+  it("an alarm and an unacknowledged risk are refused in one sentence after the other", () => {
+    const { world: three, change } = removalPlanOf(3, [2]);
+    const state = withEtcd(three, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] });
+    assert.throws(() => planMembership(state, change), {
+      name: "Refusal",
+      message:
+        /master-1\.example\.com \(91bc3c398fb3c146\) has an alarm \(NOSPACE\).*; `below-three-masters` .*; `even-members` /,
+    });
+  });
+});
+
+describe("several leave: the dead before the living, the leader last", () => {
+  const acknowledge = [
+    "below-three-masters",
+    "even-members",
+    ...[0, 1, 2, 3, 4, 5].map((n) => `host-gone:${master(n)}`),
+  ];
+  const gone = (world: World, n: number) => unreachable(world, master(n));
+  const sick = (world: World, n: number) => withEtcd(world, { healthy: false }, master(n));
+  const unstarted = (world: World, n: number) =>
+    withEtcd(world, ({ members }) => ({
+      members: members.map((member) =>
+        member.id === memberIdOf(n) ? { ...member, name: "", started: false } : member,
+      ),
+    }));
+  const cases: [
+    what: string,
+    count: number,
+    leaving: number[],
+    leader: number,
+    state: (world: World) => World,
+    order: number[],
+  ][] = [
+    ["all well", 6, [1, 2, 4], 0, (world) => world, [1, 2, 4]],
+    ["the leader among them", 6, [1, 2, 4], 1, (world) => world, [2, 4, 1]],
+    ["the last is gone", 5, [1, 2, 4], 1, (world) => gone(world, 4), [4, 2, 1]],
+    ["the last does not answer etcd", 5, [1, 2, 4], 0, (world) => sick(world, 4), [4, 1, 2]],
+    ["the last never started", 5, [1, 4], 1, (world) => unstarted(world, 4), [4, 1]],
+    ["two are dead", 6, [0, 3, 5], 0, (world) => sick(gone(world, 5), 3), [3, 5, 0]],
+    ["the leader is gone: it leads no more in truth, and is dead", 5, [1, 2], 2, (world) => gone(world, 2), [2, 1]],
+  ];
+  for (const [what, count, leaving, leader, arrange, order] of cases)
+    it(what, () => {
+      const { change } = removalPlanOf(count, leaving, acknowledge);
+      const world = arrange(withEtcdVersion("3.4.27", healthyWorld(count, leavingHostNames(change), leader)));
+      const removals = planMembership(world, change).filter((step) => step.do === "remove-member");
+      assert.deepEqual(
+        removals.map(({ member }) => member),
+        order.map(memberIdOf),
+      );
+      const view = world.hosts[stayingMasters(change)[0] ?? ""];
+      assert.ok(isReachable(view) && view.etcd !== undefined);
+      const members = observedMembers(world, change, view.etcd);
+      assert.deepEqual(
+        decideRemovals({ members, leaving: leavingHostNames(change), acknowledge }).order,
+        order.map(master),
+      );
+      // the one that leads moves its leadership right before it goes, at the very end
+      const moves = planMembership(world, change).flatMap((step, at) =>
+        step.do === "move-leader" ? [[at, step.host]] : [],
+      );
+      const leads = leaving.includes(leader) && isReachable(world.hosts[master(leader)]);
+      const before = planMembership(world, change).findIndex(
+        (step) => step.do === "remove-member" && step.of === master(leader),
+      );
+      assert.deepEqual(moves, leads ? [[before - 1, master(leader)]] : []);
+    });
+});
+
+describe("the leaving host is gone, and that is acknowledged", () => {
+  const { change } = removalPlanOf(4, [3], [`host-gone:${master(3)}`]);
+  it("its member leads, and nothing is asked of it all the same", () => {
+    const steps = planMembership(unreachable(healthyWorld(4, [master(3)], 3), master(3)), change);
+    assert.deepEqual(
+      briefSteps(steps).filter((step) => step.endsWith(master(3))),
+      [],
+    );
+  });
 });

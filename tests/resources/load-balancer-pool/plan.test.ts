@@ -1,5 +1,5 @@
 /**
- * planBalancer beyond the plain removal of planners.test.ts: several files, lost lines, names, what haproxy is told,
+ * planBalancer beyond the plain removal of plan-removal.test.ts: several files, lost lines, names, what haproxy is told,
  * and the ways out for a restart.
  */
 import assert from "node:assert/strict";

@@ -1,14 +1,35 @@
-/**
- * In which order APIs restart, and what is told of a master whose restart failed. The steps themselves are in
- * tests/planners.test.ts.
- */
+/** Tests MasterConfig's plan: its edits, the order of the API restarts, and the report after a failed restart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { withdrawCommands } from "../../../providers/cluster/api/endpoint-scripts.ts";
+import { withLeaving, withRetired } from "../../../providers/engine/model/change-edits.ts";
+import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { mastersOutOfPools } from "../../../providers/engine/model/pools.ts";
+import { mastersAwaitingRestart } from "../../../providers/engine/model/restart-reasons.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
+import { addressesOf } from "../../../providers/formats/roles.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
 import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
-import { master, removalPlanOf, unreachable, withBalancer, withCluster } from "../../support/world.ts";
+import { preflightTexts as judge } from "../../support/preflight.ts";
+import {
+  master,
+  removalPlanOf,
+  unreachable,
+  withBalancer,
+  withCluster,
+  masterAddress,
+  masterConfigText,
+  masterEnvText,
+  mastersOf,
+  probedAt,
+  startedAt,
+  swap,
+  withFile,
+  withMaster,
+  withMasterConfig,
+  worldAfter,
+} from "../../support/world.ts";
+import { briefSteps, changedText } from "../plan-helpers.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
@@ -61,4 +82,185 @@ describe("after a failure", () => {
   });
   it("a load balancer that does not answer hides none of the others", () =>
     assert.equal(mastersOutOfPools(unreachable(out, lb0), change).length, 1));
+});
+
+const restartCommand =
+  "set the annotation openshift-masters/restarted in /etc/origin/node/pods/apiserver.yaml   # if that file cannot be edited: master-restart api";
+
+describe("retiring one of four masters", () => {
+  it("with restart: later the files are edited, nothing restarts, and it is told until it is now again", () => {
+    const later = { ...change, settings: { ...change.settings, restart: "later" as const } };
+    const steps = planMasterConfig(world, later);
+    assert.deepEqual(new Set(steps.map((step) => step.do)), new Set(["edit"]));
+    const done = steps.reduce((state, step) => worldAfter(state, step), world);
+    assert.deepEqual(planMasterConfig(done, later), []);
+    const next = withRetired(withLeaving(later, {}), addressesOf(leavingHosts(later)));
+    assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));
+    assert.match((judge(done, next, mastersOf(3)).left ?? []).join(), /start no etcd on master-/);
+    assert.deepEqual(
+      planMasterConfig(done, change).map((step) => step.do),
+      ["restart-master", "restart-master", "restart-master"],
+    );
+  });
+
+  it("each survivor in its turn, who leads the controllers last: edits, then one restart out of every load balancer", () => {
+    const steps = planMasterConfig(world, change);
+    assert.deepEqual(
+      briefSteps(steps),
+      [1, 2, 0].flatMap((n) => ["edit", "edit", "restart-master"].map((what) => `${what} ${master(n)}`)),
+    );
+    for (const [at, n] of [1, 2, 0].entries()) {
+      const [config, env, restart] = steps.slice(3 * at);
+      assert.ok(config?.do === "edit" && env?.do === "edit" && restart?.do === "restart-master");
+      assert.equal(config.edit.after, masterConfigText(n, 3));
+      assert.deepEqual(changedText(config), [
+        "-  - https://master-3.example.com:2379",
+        "-  masterCount: 4",
+        "+  masterCount: 3",
+      ]);
+      assert.equal(env.edit.after, masterEnvText(3));
+      assert.deepEqual(restart.balancers, [lb0, lb1]);
+      assert.deepEqual(restart.node, { name: master(n), addresses: [masterAddress(n)] });
+      assert.deepEqual(restart.commands, [
+        `${lb0}: \`disabled\` on its server lines, reload`,
+        `${lb1}: set server atomic-openshift-api/master${n} state drain`,
+        withdrawCommands(masterAddress(n)),
+        restartCommand,
+        `${lb0}: put back, proved UP`,
+        `${lb1}: put back, proved UP`,
+      ]);
+    }
+  });
+});
+
+describe("when an earlier run did some or all of the work", () => {
+  it("master-config edited, and everything restarted since", () => {
+    const done = [0, 1, 2].reduce(
+      (now_, n) =>
+        withMaster(
+          withFile(
+            withFile(now_, master(n), "masterConfig", () => masterConfigText(n, 3)),
+            master(n),
+            "masterEnv",
+            () => masterEnvText(3),
+          ),
+          master(n),
+          { configChanged: startedAt - 1 },
+        ),
+      world,
+    );
+    assert.deepEqual(planMasterConfig(done, change), []);
+  });
+
+  const edited = [0, 1, 2].reduce(
+    (state, n) =>
+      withMaster(
+        withFile(
+          withFile(state, master(n), "masterConfig", () => masterConfigText(n, 3)),
+          master(n),
+          "masterEnv",
+          () => masterEnvText(3),
+        ),
+        master(n),
+        { configChanged: startedAt - 1 },
+      ),
+    world,
+  );
+  const restarts = (state: World) =>
+    planMasterConfig(state, change).map((step) => step.do === "restart-master" && step.host);
+  it("master-config is edited and the API is older: restart", () =>
+    assert.deepEqual(restarts(withMaster(edited, master(1), { configChanged: startedAt + 1 })), [master(1)]));
+  it("started within the second of the edit counts as older", () =>
+    assert.deepEqual(restarts(withMaster(edited, master(1), { configChanged: startedAt })), [master(1)]));
+  it("the API is restarted and the controllers are older: they never speak to etcd, and go on", () =>
+    assert.deepEqual(
+      restarts(
+        withMaster(edited, master(2), {
+          configChanged: probedAt,
+          listeners: [
+            { port: 8443, since: probedAt + 9 },
+            { port: 8444, since: startedAt },
+          ],
+        }),
+      ),
+      [],
+    ));
+  it("the only master left is restarted in its pools, and put back into them first", () => {
+    const { world: two, change: last } = removalPlanOf(2, [1]);
+    const out = withMasterConfig(two, lb0, (text) =>
+      swap(text, "192.168.55.8:8443 check", "192.168.55.8:8443 check disabled #openshift-masters"),
+    );
+    const steps = planMasterConfig(out, last);
+    assert.deepEqual(briefSteps(steps), [
+      `put-back ${lb0}`,
+      `edit ${master(0)}`,
+      `edit ${master(0)}`,
+      `restart-master ${master(0)}`,
+    ]);
+    const restart = steps.at(-1);
+    assert.ok(restart?.do === "restart-master");
+    assert.deepEqual(restart.balancers, []);
+    assert.deepEqual(restart.commands, [restartCommand]);
+  });
+  it("a process of unknown age is not restarted again and again", () =>
+    assert.deepEqual(
+      restarts(withMaster(edited, master(2), { configChanged: probedAt, listeners: [{ port: 8443, since: 0 }] })),
+      [],
+    ));
+  it("only master.env names it: edit and restart", () => {
+    const env = withFile(edited, master(0), "masterEnv", () => masterEnvText(4));
+    assert.deepEqual(briefSteps(planMasterConfig(env, change)), [`edit ${master(0)}`, `restart-master ${master(0)}`]);
+  });
+
+  const putBack = (state: World) =>
+    planMasterConfig(state, change).map((step) => step.do === "put-back" && [step.host, step.balancer, step.node.name]);
+  it("a server that was left disabled in the file: put back", () =>
+    assert.deepEqual(
+      putBack(
+        withMasterConfig(edited, lb0, (text) =>
+          swap(
+            text,
+            "master1 192.168.55.12:8443 check",
+            "master1 192.168.55.12:8443 check disabled #openshift-masters",
+          ),
+        ),
+      ),
+      [[lb0, lb0, master(1)]],
+    ));
+  for (const status of ["MAINT", "DRAIN", "MAINT (via api/x)"])
+    it(`a server that was left in ${status}: put back`, () =>
+      assert.deepEqual(
+        putBack(
+          withBalancer(edited, lb1, ({ stats }) => ({
+            stats: (stats ?? []).map((row) => (row.server === "master2" ? { ...row, status } : row)),
+          })),
+        ),
+        [[lb1, lb1, master(2)]],
+      ));
+  it("a server that is DOWN is not put back: that is for Preflight", () =>
+    assert.deepEqual(
+      putBack(
+        withBalancer(edited, lb1, ({ stats }) => ({ stats: (stats ?? []).map((row) => ({ ...row, status: "DOWN" })) })),
+      ),
+      [],
+    ));
+  it("the leaving one's server in MAINT is nobody's to put back", () =>
+    assert.deepEqual(
+      putBack(
+        withBalancer(edited, lb1, ({ stats }) => ({
+          stats: (stats ?? []).map((row) => (row.server === "master3" ? { ...row, status: "MAINT" } : row)),
+        })),
+      ),
+      [],
+    ));
+  it("a host that is restarted anyway is put back by that", () =>
+    assert.equal(
+      planMasterConfig(
+        withMasterConfig(world, lb0, (text) =>
+          swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled #openshift-masters"),
+        ),
+        change,
+      ).some((step) => step.do === "put-back"),
+      false,
+    ));
 });

@@ -1,0 +1,397 @@
+/** Tests the properties that the planners of all resources share, and how their plans fit together. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planBalancer } from "../../providers/actions/pools/plan.ts";
+import { planStaticPods } from "../../providers/actions/static-pods/plan.ts";
+import { planBackups } from "../../providers/backup/plan.ts";
+import { withLeaving } from "../../providers/engine/model/change-edits.ts";
+import { leavingHostNames, leavingHosts } from "../../providers/engine/model/change-hosts.ts";
+import { clusterPlans } from "../../providers/engine/model/planner.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import type { Planner, World } from "../../providers/engine/model/world.ts";
+import { diffOf, editsOfStep } from "../../providers/engine/pages/steps.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/edit.ts";
+import type { Role } from "../../providers/formats/roles.ts";
+import { Refusal, FactsUnavailable } from "../../providers/formats/text/refusal.ts";
+import { planInventory } from "../../providers/resources/ansible-inventory/plan.ts";
+import { planControllers } from "../../providers/resources/controllers/plan.ts";
+import { planMembership } from "../../providers/resources/etcd-membership/plan.ts";
+import { planSnapshot } from "../../providers/resources/etcd-snapshot/plan.ts";
+import { planFlannel } from "../../providers/resources/flannel-network/plan.ts";
+import { planMasterConfig } from "../../providers/resources/master-config/plan.ts";
+import { planDrain } from "../../providers/resources/node-drain/plan.ts";
+import { planNodeRemoval } from "../../providers/resources/node-removal/plan.ts";
+import { planEndpoints } from "../../providers/resources/service-endpoints/plan.ts";
+import { chainPlanners } from "../support/chain-planners.ts";
+import {
+  configuredAt,
+  fileFactsOf,
+  healthyWorld,
+  inventoryOfFile,
+  master,
+  memberIdOf,
+  probedAt,
+  removalPlanOf,
+  startedAt,
+  swap,
+  unreachable,
+  withBalancer,
+  withCluster,
+  withEtcd,
+  withFile,
+  withMaster,
+  withMasterConfig,
+  worldAfter,
+} from "../support/world.ts";
+import { briefSteps, changedText, onlyStep, worldAfterSteps } from "./plan-helpers.ts";
+
+const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
+
+describe("retiring one of four masters", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("controllers first, and another must hold the lease; then the API", () => {
+    const steps = [...planControllers(world, change), ...planStaticPods(world, change)];
+    assert.deepEqual(
+      steps.map((step) => step.do === "disable-manifest" && [step.host, step.manifest, step.port, step.lease]),
+      [
+        [master(3), "controller.yaml", 8444, true],
+        [master(3), "apiserver.yaml", 8443, false],
+      ],
+    );
+    assert.deepEqual(steps[0]?.commands, [
+      "mkdir -p /etc/origin/node/pods/disabled",
+      "mv /etc/origin/node/pods/controller.yaml /etc/origin/node/pods/disabled/controller.yaml",
+    ]);
+  });
+
+  it("every edit carries the text and the hash that were read, and its diff has both", () => {
+    for (const [, plan] of chainPlanners)
+      for (const edit of plan(world, change).flatMap(editsOfStep)) {
+        assert.deepEqual(edit.before, fileFactsOf(edit.before.path, edit.before.text));
+        assert.match(diffOf(edit), /^-/m);
+      }
+  });
+
+  it("nothing of it is on the leaving host but its own pods and services", () => {
+    const steps = chainPlanners.flatMap(([, plan]) => plan(world, change)).filter((step) => step.host === master(3));
+    assert.deepEqual(
+      steps.map((step) => step.do),
+      ["disable-manifest", "disable-manifest", "disable-manifest", "stop-node-service"],
+    );
+  });
+});
+
+describe("a host that leaves does so in its roles", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const { address } = leavingHosts(change)[master(3)] ?? assert.fail();
+  const stepsIn = (plan: Planner, roles: readonly Role[]): string[] =>
+    briefSteps(plan(world, withLeaving(change, { [master(3)]: { address, roles } })));
+  const byRole: readonly [Role, ...string[]][] = [
+    [
+      "master",
+      "Controllers",
+      "LoadBalancerPool lb-0",
+      "LoadBalancerPool lb-1",
+      "StaticPods",
+      "MasterConfig",
+      "ServiceEndpoints",
+    ],
+    ["etcd", "EtcdMembership"],
+    ["node", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "NodeDrain", "NodeRemoval"],
+  ];
+  for (const [role, ...planners] of byRole)
+    it(`${role}: work for ${planners.join(", ")}; others only take its name out of files`, () =>
+      assert.deepEqual(
+        chainPlanners
+          .filter(([, plan]) => stepsIn(plan, [role]).length > stepsIn(plan, []).length)
+          .map(([name]) => name),
+        planners,
+      ));
+});
+
+describe("nothing leaves: nothing to do", () => {
+  for (const count of [1, 3, 4]) {
+    const { world, change } = removalPlanOf(count, []);
+    for (const [name, plan] of chainPlanners)
+      it(`${name} of ${count}`, () => assert.deepEqual(plan(world, change), []));
+  }
+  it("not even for a hand-made mess: that is drift of nobody who leaves", () => {
+    const { world, change } = removalPlanOf(4, []);
+    const mess = withFile(
+      withMasterConfig(world, lb0, (text) => swap(text, "master3 192.168.55.21", "x 10.9.9.9")),
+      master(1),
+      "etcdConf",
+      () => "",
+    );
+    assert.deepEqual(
+      chainPlanners.flatMap(([, plan]) => plan(mess, change)),
+      [],
+    );
+  });
+});
+
+describe("what is already so is no step", () => {
+  const run = (count: number, leaving: number[], leader = 0) => {
+    const { change } = removalPlanOf(count, leaving);
+    return { world: healthyWorld(count, leavingHostNames(change), leader), change };
+  };
+
+  it("once a resource's steps are done it has none, and no other has more than before", () => {
+    const { world: start, change } = run(4, [3], 3);
+    let world = start;
+    for (const [name, plan] of chainPlanners) {
+      const before = chainPlanners.map(([, each]) => briefSteps(each(world, change)));
+      world = worldAfterSteps(world, plan(world, change));
+      assert.deepEqual(plan(world, change), [], name);
+      for (const [at, [other, each]] of chainPlanners.entries())
+        for (const step of briefSteps(each(world, change)))
+          assert.ok(before[at]?.includes(step), `${name} made ${other} plan ${step}`);
+    }
+    assert.deepEqual(
+      chainPlanners.flatMap(([, plan]) => plan(world, change)),
+      [],
+    );
+  });
+
+  it("stopped after any step, the rest is planned again, and no step that is done", () => {
+    for (const [count, leaving] of [
+      [4, [3]],
+      [5, [1, 4]],
+    ] as const) {
+      const { world: start, change } = run(count, [...leaving], 1);
+      let world = start;
+      for (const [name, plan] of chainPlanners) {
+        const all = plan(world, change);
+        for (const [at, step] of all.entries()) {
+          // one edit takes every leaving host out, and the restart behind it is found by the age of the process
+          assert.deepEqual(
+            briefSteps(plan(world, change)),
+            briefSteps(all.slice(at)),
+            `${name} before ${briefSteps([step]).join("")}`,
+          );
+          world = worldAfter(world, step);
+        }
+      }
+      assert.deepEqual(
+        chainPlanners.flatMap(([, plan]) => plan(world, change)),
+        [],
+      );
+    }
+  });
+
+  it("two that leave: one edit and one reload for each load balancer, everything else for both", () => {
+    const { world, change } = run(5, [1, 4]);
+    const step = onlyStep(planBalancer(lb1)(world, change));
+    assert.deepEqual(changedText(step), [
+      "-    server      master1 192.168.55.12:8443 check",
+      "-    server      master4 192.168.55.22:8443 check",
+    ]);
+    assert.deepEqual(
+      planMembership(world, change).flatMap((step) => (step.do === "remove-member" ? [step.member] : [])),
+      [memberIdOf(1), memberIdOf(4)],
+    );
+    assert.deepEqual(
+      [...planControllers(world, change), ...planStaticPods(world, change)].map(
+        (step) => step.do === "disable-manifest" && [step.host, step.port, step.lease],
+      ),
+      [
+        [master(1), 8444, false],
+        [master(4), 8444, true],
+        [master(1), 8443, false],
+        [master(4), 8443, false],
+      ],
+    );
+    const counts = planMasterConfig(world, change)
+      .flatMap(editsOfStep)
+      .map((edit) => /masterCount: \d/.exec(edit.after)?.[0]);
+    assert.deepEqual(
+      counts.filter(Boolean),
+      Array.from({ length: 3 }, () => "masterCount: 3"),
+    );
+    assert.equal(planMasterConfig(world, change).filter((step) => step.do === "restart-master").length, 3);
+  });
+
+  const { world, change } = run(4, [3]);
+  it("the manifest is moved and the port is closed", () => {
+    const done = withMaster(world, master(3), {
+      pods: ["etcd.yaml"],
+      listeners: [{ port: 2379, since: startedAt }],
+    });
+    assert.deepEqual([planControllers(done, change), planStaticPods(done, change)], [[], []]);
+  });
+});
+
+describe("the leaving host is gone, and that is acknowledged", () => {
+  const { world: whole, change } = removalPlanOf(4, [3], [`host-gone:${master(3)}`]);
+  const world = unreachable(whole, master(3));
+  const plans: [string, Planner][] = [["MasterBackup", planBackups], ["EtcdSnapshot", planSnapshot], ...chainPlanners];
+
+  for (const [name, plan] of plans)
+    it(`${name}: nothing on it, everything else as ever`, () => {
+      const [here, ever] = [plan(world, change), plan(whole, removalPlanOf(4, [3]).change)];
+      assert.deepEqual(
+        briefSteps(here).filter((step) => step.endsWith(master(3))),
+        [],
+      );
+      const isOnLeaving = (step: Step) => step.host === master(3) || step.do === "drain";
+      assert.deepEqual(briefSteps(here), briefSteps(ever.filter((step) => !isOnLeaving(step))));
+    });
+  it("a host that answers after all gets its backup and its drain", () => {
+    assert.ok(briefSteps(planBackups(whole, change)).includes(`backup ${master(3)}`));
+    assert.ok(briefSteps(planDrain(whole, change)).includes(`drain ${master(0)}`));
+  });
+});
+
+describe("what cannot be edited is refused with host and path", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const cases: [what: string, plan: Planner, world: World, message: RegExp][] = [
+    [
+      "haproxy",
+      planBalancer(lb0),
+      withMasterConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
+      /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line 23 \(backend atomic-openshift-api\) .*would have no server/,
+    ],
+    [
+      "etcd.conf",
+      planMembership,
+      withFile(world, master(1), "etcdConf", (text) =>
+        text.replace("ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=$X,"),
+      ),
+      /^master-1\.example\.com: \/etc\/etcd\/etcd\.conf: .*expansion/,
+    ],
+    [
+      "master-config",
+      planMasterConfig,
+      withFile(world, master(2), "masterConfig", (text) => `${text}\n- x: [\n`),
+      /^master-2\.example\.com: \/etc\/origin\/master\/master-config\.yaml: .*not valid YAML/,
+    ],
+    [
+      "flanneld",
+      planFlannel,
+      withFile(world, master(0), "flanneld", () => "FLANNEL_ETCD_ENDPOINTS=https://master-3.example.com:2379\n"),
+      /^master-0\.example\.com: \/etc\/sysconfig\/flanneld: .*empty/,
+    ],
+    [
+      "the inventory",
+      planInventory,
+      { ...world, inventory: inventoryOfFile("/h", "[masters\n") },
+      /^this machine: \/h: /,
+    ],
+  ];
+  for (const [what, plan, state, message] of cases)
+    it(what, () => assert.throws(() => plan(state, change), { name: "Refusal", message }));
+});
+
+describe("what could not be asked is not done", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const refused = { unreachable: "connection refused" };
+  const silent: World = { ...world, cluster: refused };
+  const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: connection refused"] });
+  const [lost0, lost1, lost3] = [0, 1, 3].map((n) => unreachable(world, master(n))) as [World, World, World];
+  const handshake = "Timed out while waiting for handshake";
+  const off = (n: number) => `${master(n)} could not be asked: ${master(n)}: ${handshake}`;
+  const noCluster = "the cluster could not be asked: connection refused";
+  const noNodes = "the cluster could not be asked: nodes: connection refused";
+  const noMember = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
+  const nobody = (state: World): World => ({ ...state, hosts: {} });
+  const cases: [what: string, plan: Planner, world: World, message: string][] = [
+    ["a survivor, for the snapshot", planSnapshot, lost0, off(0)],
+    [
+      "every survivor's etcd, for the snapshot",
+      planSnapshot,
+      withEtcd(world, { healthy: false }),
+      "no healthy surviving etcd member to take a snapshot of",
+    ],
+    [
+      "a load balancer that does not answer",
+      planBalancer(lb0),
+      unreachable(world, lb0),
+      `${lb0} could not be asked: ${lb0}: ${handshake}`,
+    ],
+    [
+      "a load balancer that was not looked at",
+      planBalancer(lb1),
+      { ...world, balancers: {} },
+      `${lb1} could not be asked: it was not looked at`,
+    ],
+    [
+      "a load balancer without its file",
+      planBalancer(lb0),
+      withBalancer(world, lb0, { config: new HaproxyConfig([]), filesSeen: "absent" }),
+      `${lb0}: /etc/haproxy/haproxy.cfg could not be read (absent)`,
+    ],
+    ["the cluster, for the drain", planDrain, silent, noCluster],
+    ["the list of nodes, for the drain", planDrain, unknown, noNodes],
+    ["the leaving master, for its controllers", planControllers, lost3, off(3)],
+    ["the leaving master, for its pods", planStaticPods, lost3, off(3)],
+    ["the leaving master and the cluster, for its pods", planStaticPods, { ...lost3, cluster: refused }, noCluster],
+    [
+      "every survivor's etcd",
+      planMembership,
+      withEtcd(world, { healthy: false }),
+      "no healthy etcd member that stays could be asked",
+    ],
+    ["every survivor", planMembership, nobody(world), "no healthy etcd member that stays could be asked"],
+    ["the leaving master, for its etcd pod", planMembership, lost3, off(3)],
+    ["a survivor, for its etcd.conf", planMembership, unreachable(noMember, master(1)), off(1)],
+    ["a survivor, for its master-config", planMasterConfig, lost1, off(1)],
+    [
+      "a survivor that was not looked at",
+      planMasterConfig,
+      nobody(world),
+      `${master(1)} could not be asked: it was not looked at`,
+    ],
+    ["a survivor, for its flannel", planFlannel, lost1, off(1)],
+    ["the cluster, for the endpoints", planEndpoints, silent, noCluster],
+    ["the list of nodes, for the endpoints", planEndpoints, unknown, noNodes],
+    ["the leaving master, for its node service", planNodeRemoval, lost3, off(3)],
+    ["the cluster, for the Node", planNodeRemoval, silent, noCluster],
+    ["the list of nodes, for the Node", planNodeRemoval, unknown, noNodes],
+    [
+      "the inventory",
+      planInventory,
+      { ...world, inventory: { unreachable: "ENOENT" } },
+      "the inventory could not be read: ENOENT",
+    ],
+  ];
+  for (const [what, plan, state, message] of cases)
+    it(what, () =>
+      assert.throws(
+        () => plan(state, change),
+        (error) => {
+          assert.ok(error instanceof FactsUnavailable && error instanceof Refusal);
+          assert.deepEqual([error.name, error.message], ["Refusal", message]);
+          return true;
+        },
+      ),
+    );
+
+  const local = { freeForArchive: undefined, keyFlaw: undefined };
+  const nothing: World = { hosts: {}, balancers: {}, nodes: {}, inventory: refused, cluster: refused, local };
+  for (const [name, plan] of chainPlanners)
+    it(`nobody leaves, nobody need be asked: ${name}`, () =>
+      assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
+  it("the planners that name what is left of a host are the chain's but for the drain, the static pods and the return", () => {
+    const cluster = chainPlanners.filter(
+      ([name]) => !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
+    );
+    assert.deepEqual(
+      clusterPlans(change).map((plan) => briefSteps(plan(world, change))),
+      cluster.map(([, plan]) => briefSteps(plan(world, change))),
+    );
+  });
+  it("a leaving host whose Node is deleted need not answer any more", () => {
+    const forgotten = withCluster(lost3, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
+    assert.deepEqual(planControllers(forgotten, change), []);
+    assert.deepEqual(planStaticPods(forgotten, change), []);
+    assert.deepEqual(planNodeRemoval(forgotten, change), []);
+    assert.deepEqual(briefSteps(planMembership(forgotten, change)), [
+      `remove-member ${master(0)}`,
+      ...[0, 1, 2].map((n) => `edit ${master(n)}`),
+    ]);
+  });
+});
+
+it("configured before it was started, in every world here", () =>
+  assert.ok(configuredAt < startedAt && startedAt < probedAt));

@@ -1,0 +1,120 @@
+/** Tests EtcdSnapshot's plan: which member and endpoint it uses, and what its step shows. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { asMasters } from "../../../providers/formats/roles.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
+import { planSnapshot } from "../../../providers/resources/etcd-snapshot/plan.ts";
+import { etcdManifestText, master, removalPlanOf, withEtcd, withFile, withMaster } from "../../support/world.ts";
+import { briefSteps } from "../plan-helpers.ts";
+
+describe("retiring one of four masters", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("a snapshot of the survivor that is furthest, with the v2 store", () => {
+    const steps = planSnapshot(world, change);
+    assert.deepEqual(briefSteps(steps), [...[3, 0, 1, 2].map((n) => `backup ${master(n)}`), `snapshot ${master(2)}`]);
+    assert.ok(steps.slice(0, 4).every((step) => step.do === "backup" && step.what === "etcd-config"));
+    const { title, commands, ...step } = steps.at(-1) ?? assert.fail();
+    assert.deepEqual(step, {
+      do: "snapshot",
+      host: master(2),
+      beside: true,
+      v2: true,
+      revision: "9007199254741002",
+      endpoint: "https://192.168.55.13:2379",
+      via: "host",
+    });
+    assert.match(title, /revision 9007199254741002 or later, and of the v2 store/);
+    assert.match(commands?.join("") ?? "", /^etcdctl --endpoints https:\/\/192\.168\.55\.13:2379 snapshot save/);
+  });
+});
+
+describe("the snapshot", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  it("never of the leaving member, though it is furthest", () =>
+    assert.equal(planSnapshot(world, change).at(-1)?.host, master(2)));
+  it("nor of one that is not healthy or has not told its revision", () => {
+    const state = withEtcd(withEtcd(world, { healthy: false }, master(2)), { status: undefined }, master(1));
+    assert.equal(planSnapshot(state, change).at(-1)?.host, master(0));
+  });
+  it("no healthy survivor: refused", () =>
+    assert.throws(() => planSnapshot(withEtcd(world, { healthy: false }), change), {
+      name: "Refusal",
+      message: /no healthy surviving etcd member/,
+    }));
+  const last = (state: World, over: Change = change) => planSnapshot(state, over).at(-1) ?? assert.fail();
+  const manifest = (endpoint: string) => withFile(world, master(2), "manifest", () => etcdManifestText(endpoint));
+  it("the endpoint is the manifest's own", () => {
+    const step = last(manifest("https://master-2.example.com:4001"));
+    assert.ok(step.do === "snapshot" && step.endpoint === "https://master-2.example.com:4001");
+    assert.doesNotMatch(step.title, /names no endpoint/);
+  });
+  it("or the declared address, which the title says", () => {
+    for (const state of [
+      manifest("https://127.0.0.1:2379"),
+      withFile(world, master(2), "manifest", () => "kind: Pod\n"),
+      withMaster(world, master(2), { files: {} }),
+    ]) {
+      const step = last(state);
+      assert.ok(step.do === "snapshot" && step.endpoint === "https://192.168.55.13:2379");
+      assert.match(step.title, /etcd\.yaml names no endpoint, so the declared address is asked$/);
+    }
+  });
+  it("a manifest that leads to another host: refused", () =>
+    assert.throws(() => last(manifest("https://192.168.55.12:2379")), {
+      name: "Refusal",
+      message: /^master-2\.example\.com: .*etcd\.yaml: .*asks https:\/\/192\.168\.55\.12:2379, which is not/,
+    }));
+  it("etcdctl in the pod, and how, is shown", () => {
+    const by = (via: "host" | "master-exec" | "oc-exec") => last(withEtcd(world, { via }));
+    assert.match(by("host").commands?.join("") ?? "", /\(etcdctl of the host\)$/);
+    assert.match(by("master-exec").commands?.join("") ?? "", /\(in the etcd pod, by master-exec\)$/);
+    const step = by("oc-exec");
+    assert.match(step.commands?.join("") ?? "", /\(in the pod master-etcd-master-2\.example\.com, by oc exec\)$/);
+    assert.ok(step.do === "snapshot" && step.pod === "master-etcd-master-2.example.com");
+  });
+  it("where it is restored on trial is shown", () => {
+    const { settings } = change;
+    const title = (rehearsal: Settings["backup"]["rehearsal"]) =>
+      last(world, { ...change, settings: { ...settings, backup: { ...settings.backup, rehearsal } } }).title;
+    assert.match(
+      title(true),
+      /then restored on trial on this machine, if it has a fitting etcd, and its keys counted$/,
+    );
+    assert.match(title({ host: "etcd.example.com", address: "10.0.0.5" }), /on trial on etcd\.example\.com and its/);
+    assert.match(title(false), /; not restored on trial \(backup\.rehearsal is false\)$/);
+  });
+  it("the v2 store where it has keys or flannel is there", () => {
+    const v2 = (state: World) =>
+      planSnapshot(state, change).flatMap((step) => (step.do === "snapshot" ? [step.v2] : []));
+    const none = withEtcd(world, { v2: false });
+    assert.deepEqual(v2(none), [true]);
+    const noFlannel = [0, 1, 2].reduce((state, n) => withMaster(state, master(n), { flanneld: undefined }), none);
+    assert.deepEqual(v2(noFlannel), [false]);
+    assert.deepEqual(v2(withEtcd(noFlannel, { v2: true })), [true]);
+  });
+
+  it("the endpoint is the declared address, whatever etcd calls itself", () => {
+    const endpoint = (state: World, wanted: Change) =>
+      planSnapshot(state, wanted).flatMap((step) => (step.do === "snapshot" ? [step.endpoint] : []));
+    const renamed = withEtcd(world, ({ status }) => ({
+      status: status && { ...status, endpoint: "https://127.0.0.1:2379" },
+    }));
+    assert.deepEqual(endpoint(renamed, change), ["https://192.168.55.13:2379"]);
+    const six = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(2)]: "fd00::13" }) });
+    const asked = withFile(world, master(2), "manifest", () => etcdManifestText("https://[FD00::13]:2379"));
+    assert.deepEqual(endpoint(asked, six), ["https://[FD00::13]:2379"]);
+    assert.deepEqual(endpoint(withMaster(world, master(2), { files: {} }), six), ["https://[fd00::13]:2379"]);
+  });
+  it("by revision as a number, not as text", () => {
+    const state = withEtcd(
+      withEtcd(world, ({ status }) => ({ status: status && { ...status, revision: "999" } })),
+      ({ status }) => ({ status: status && { ...status, revision: "1000" } }),
+      master(1),
+    );
+    assert.equal(planSnapshot(state, change).at(-1)?.host, master(1));
+  });
+});

@@ -1,0 +1,44 @@
+/** Tests FlannelNetwork's plan. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { ServiceFacts } from "../../../providers/cluster/host/facts.ts";
+import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { flanneldText, master, removalPlanOf, unreachable, withMaster, withNode } from "../../support/world.ts";
+import { briefSteps, worldAfterSteps } from "../plan-helpers.ts";
+
+const node0 = "node-0.example.com";
+
+describe("retiring one of four masters", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("flannel on every survivor and every node, restarted where it is edited", () => {
+    const steps = planFlannel(world, change);
+    assert.deepEqual(
+      briefSteps(steps),
+      [master(0), master(1), master(2), node0].flatMap((host) => [`edit ${host}`, `restart-flannel ${host}`]),
+    );
+    for (const step of steps) if (step.do === "edit") assert.equal(step.edit.after, flanneldText(3));
+  });
+
+  const stale = (service: ServiceFacts | undefined) => ({ flanneld: service && { ...service, stale: true } });
+  it("flanneld's file is edited and flanneld is older: restart", () => {
+    const all = worldAfterSteps(world, planFlannel(world, change));
+    const half = withNode(
+      withMaster(all, master(1), ({ flanneld }) => stale(flanneld)),
+      node0,
+      ({ flanneld }) => stale(flanneld),
+    );
+    assert.deepEqual(briefSteps(planFlannel(half, change)), [
+      `restart-flannel ${master(1)}`,
+      `restart-flannel ${node0}`,
+    ]);
+  });
+  it("a flanneld that does not run is edited and left alone", () => {
+    const off = withNode(world, node0, ({ flanneld }) => ({ flanneld: flanneld && { ...flanneld, active: false } }));
+    assert.deepEqual(briefSteps(planFlannel(off, change)).slice(-2), [`restart-flannel ${master(2)}`, `edit ${node0}`]);
+  });
+  it("a node without flannel has nothing to do, one that cannot be reached neither", () => {
+    const none = withNode(world, node0, { flanneldFile: undefined, flanneld: undefined });
+    for (const state of [none, unreachable(world, node0)]) assert.equal(planFlannel(state, change).length, 6);
+  });
+});

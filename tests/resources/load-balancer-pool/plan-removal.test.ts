@@ -1,0 +1,149 @@
+/** Tests LoadBalancerPool's plan for the simple removal of one master, including a partly finished removal. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planBalancer } from "../../../providers/actions/pools/plan.ts";
+import { canSetState } from "../../../providers/cluster/haproxy/server-state.ts";
+import type { World } from "../../../providers/engine/model/world.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
+import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { haproxyText, removalPlanOf, swap, withBalancer, withMasterConfig } from "../../support/world.ts";
+import { changedText, onlyStep } from "../plan-helpers.ts";
+
+const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
+
+const waiting = "# wait for the open connections to 192.168.55.21:8443, 60 s at most; what is left ends with the API";
+
+describe("retiring one of four masters", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("each load balancer: one edit, one reload", () => {
+    for (const [name, admin] of [
+      [lb0, false],
+      [lb1, true],
+    ] as const) {
+      const step = onlyStep(planBalancer(name)(world, change));
+      assert.ok(step.do === "balance");
+      assert.deepEqual([step.host, step.on.socket], [name, "/var/lib/haproxy/stats"]);
+      assert.deepEqual(
+        step.edits.map(({ before, after: text }) => [before.text, text]),
+        [[haproxyText(4, admin), haproxyText(3, admin)]],
+      );
+      assert.deepEqual(changedText(step), ["-    server      master3 192.168.55.21:8443 check"]);
+      const section = "backend atomic-openshift-api";
+      assert.deepEqual(
+        step.up,
+        [0, 1, 2].map((n) => ({ section, server: `master${n}` })),
+      );
+      assert.deepEqual(step.gone, [{ section, server: "master3" }]);
+      assert.deepEqual(step.drain, admin ? step.gone : []);
+      assert.deepEqual(step.commands, [
+        ...(admin ? ["set server atomic-openshift-api/master3 state drain", waiting] : []),
+        "/usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg",
+        "systemctl reload haproxy",
+        ...(admin ? [] : [waiting]),
+      ]);
+      assert.deepEqual(step.peers, ["192.168.55.21:8443"]);
+    }
+  });
+  it("UP is asked of the survivors' enabled servers only", () => {
+    const more = (text: string) =>
+      `${swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")}    server      other 10.0.0.9:8443 check\n`;
+    const step = onlyStep(planBalancer(lb0)(withMasterConfig(world, lb0, more), change));
+    assert.ok(step.do === "balance");
+    assert.deepEqual(
+      step.up.map(({ server }) => server),
+      ["master0", "master2"],
+    );
+  });
+  it("a haproxy that cannot reload is restarted, and the plan says so", () => {
+    const step = onlyStep(planBalancer(lb0)(withBalancer(world, lb0, { canReload: false }), change));
+    assert.equal(step.commands?.at(-2), "systemctl restart haproxy");
+  });
+  it("a load balancer that is not declared has no plan", () =>
+    assert.deepEqual(planBalancer("other.example.com")(world, change), []));
+});
+
+describe("when an earlier run did some or all of the work", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("the line is gone from the load balancer, and haproxy runs without it", () => {
+    const done = withBalancer(
+      withMasterConfig(world, lb0, () => haproxyText(3, false)),
+      lb0,
+      ({ stats }) => ({
+        ...(stats && { stats: stats.slice(0, 3) }),
+      }),
+    );
+    assert.deepEqual(planBalancer(lb0)(done, change), []);
+    assert.equal(planBalancer(lb1)(done, change).length, 1);
+  });
+
+  it("haproxy.cfg is edited and haproxy still runs the dropped server: reload", () => {
+    const step = onlyStep(
+      planBalancer(lb0)(
+        withMasterConfig(world, lb0, () => haproxyText(3, false)),
+        change,
+      ),
+    );
+    assert.ok(step.do === "balance");
+    assert.equal("edit" in step, false);
+    assert.match(step.title, /^reload haproxy: it still runs without the last edit$/);
+    assert.deepEqual(step.drain, []);
+    assert.equal(step.up.length, 3);
+  });
+  it("without statistics an edited file is taken for done", () => {
+    const edited = withMasterConfig(world, lb0, () => haproxyText(3, false));
+    assert.deepEqual(planBalancer(lb0)(withBalancer(edited, lb0, { stats: undefined }), change), []);
+  });
+  it("servers of a template are no reason to reload for ever", () => {
+    const template = "\nbackend apps\n    server-template app 2 apps.example.com:80 check\n";
+    const edited = withBalancer(
+      withMasterConfig(world, lb0, () => haproxyText(3, false) + template),
+      lb0,
+      ({ stats }) => ({
+        stats: [
+          ...(stats ?? []).slice(0, 3),
+          { backend: "apps", server: "app1", status: "UP", sessions: 0, check: "" },
+        ],
+      }),
+    );
+    assert.deepEqual(planBalancer(lb0)(edited, change), []);
+  });
+});
+
+describe("the stats socket", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("a socket that is not admin-level, or does not answer: nothing is set at run time", () => {
+    for (const patch of [{ admin: false }, { stats: undefined }]) {
+      const state = withBalancer(world, lb1, patch);
+      const step = onlyStep(planBalancer(lb1)(state, change));
+      assert.ok(step.do === "balance");
+      assert.deepEqual(step.drain, []);
+      assert.deepEqual(step.commands, [
+        "/usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg",
+        "systemctl reload haproxy",
+        waiting,
+      ]);
+      const restart = planMasterConfig(state, change).find((step) => step.do === "restart-master");
+      assert.equal(restart?.commands?.[1], `${lb1}: \`disabled\` on its server lines, reload`);
+    }
+  });
+  it("canSetState: admin-level, one process, and the socket answers; whatever the release", () => {
+    const facts = (state: World) => {
+      const found = state.balancers[lb1];
+      return isReachable(found) ? canSetState(found) : assert.fail();
+    };
+    for (const version of ["1.4.27", "1.5-dev22-1a34d57", "1.5.18", "1.6.0", "1.8.4", "1.10.1", "2.6.12"])
+      assert.equal(facts(withBalancer(world, lb1, { version })), true);
+    assert.equal(facts(withBalancer(world, lb1, { stats: undefined })), false);
+    assert.equal(facts(withBalancer(world, lb1, { admin: false })), false);
+    for (const [line, entry] of [
+      ["nbproc 1", true],
+      ["nbproc 2", false],
+      ["nbproc  10", false],
+      ["# nbproc 2", true],
+    ] as const)
+      assert.equal(facts(withMasterConfig(world, lb1, (text) => `global\n    ${line}\n${text}`)), entry, line);
+  });
+});

@@ -1,0 +1,19 @@
+/** Tests the plan of StaticPods. Its order relative to Controllers is tested in chain.test.ts. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planStaticPods } from "../../../providers/actions/static-pods/plan.ts";
+import { master, removalPlanOf, withMaster } from "../../support/world.ts";
+
+describe("when an earlier run did some or all of the work", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+
+  it("the manifest is there and nothing listens: it goes", () =>
+    assert.deepEqual(
+      planStaticPods(withMaster(world, master(3), { pods: ["apiserver.yaml"], listeners: [] }), change)[0]?.commands,
+      [
+        "etcdctl del /kubernetes.io/masterleases/192.168.55.21; oc patch endpoints kubernetes -n default … # without 192.168.55.21: no pod is sent there any more",
+        "mkdir -p /etc/origin/node/pods/disabled",
+        "mv /etc/origin/node/pods/apiserver.yaml /etc/origin/node/pods/disabled/apiserver.yaml",
+      ],
+    ));
+});

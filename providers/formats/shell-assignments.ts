@@ -201,13 +201,8 @@ function obstacle(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = target(line) ?? {};
   const live = line.code.replace(QUOTED, (quoted) => (quoted.startsWith("'") ? "" : quoted));
   if (line.carried) return "it stands in a value or command that began on an earlier line";
-  if (
-    line.code
-      .trimStart()
-      .replace(/^export[ \t]+/, "")
-      .startsWith(`${key}+=`)
-  )
-    return `${key}+= appends to an earlier value`;
+  const withoutExport = line.code.trimStart().replace(/^export[ \t]+/, "");
+  if (withoutExport.startsWith(`${key}+=`)) return `${key}+= appends to an earlier value`;
   if (line.open === "\\") return "a backslash continues it on the next line";
   if (line.open !== "") return `its quotes (${line.open}) are not balanced`;
   if (/[$`]/.test(live)) return "it holds a shell expansion ($ or backtick)";

@@ -131,15 +131,8 @@ function entryReader(lines: readonly ConfigLine[]): (server: ServerLine) => File
 /** Replaces the text of the given lines. A line that is mapped to undefined is deleted. */
 function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, string | undefined>): HaproxyConfig {
   const edited = new Set([...edits.keys()].map((line) => line.file));
-  return config.withTexts((file) =>
-    edited.has(file)
-      ? editedText(
-          file,
-          config.lines.filter((line) => line.file === file),
-          edits,
-        )
-      : file.text,
-  );
+  const linesIn = (file: ConfigFile): ConfigLine[] => config.lines.filter((line) => line.file === file);
+  return config.withTexts((file) => (edited.has(file) ? editedText(file, linesIn(file), edits) : file.text));
 }
 
 /** Unedited lines are copied from the original text. */

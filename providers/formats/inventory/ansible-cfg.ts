@@ -65,17 +65,8 @@ export const logInOfAnsibleCfg = (text: string, path: string): Map<string, strin
   new Map(
     cfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {
       const variable = variableOfOption.get(`${section} ${key}`);
-      return variable === undefined
-        ? []
-        : [
-            [
-              variable,
-              value
-                .join(" ")
-                .trim()
-                .replace(/^(["'])(.*)\1$/, "$2"),
-            ],
-          ];
+      const written = value.join(" ").trim();
+      return variable === undefined ? [] : [[variable, written.replace(/^(["'])(.*)\1$/, "$2")]];
     }),
   );
 

@@ -262,15 +262,10 @@ function resolveGroup(
   direct: DirectMembers["ofGroup"],
   variables: ReadonlyMap<string, VariableValue> = NONE,
 ): ResolvedGroup {
-  const order = [name];
-  const visited = new Set(order);
-  for (const each of order)
-    for (const child of children.get(each) ?? []) {
-      if (!visited.has(child)) order.push(child);
-      visited.add(child);
-    }
+  const order = new Set([name]);
+  for (const each of order) for (const child of children.get(each) ?? []) order.add(child);
   return {
-    hosts: [...new Set(order.flatMap((each) => direct.get(each) ?? []))],
+    hosts: [...new Set([...order].flatMap((each) => direct.get(each) ?? []))],
     children: children.get(name) ?? [],
     parents: parents.get(name) ?? [],
     variables: new Map([...variables].filter(([key]) => key !== PRIORITY)),

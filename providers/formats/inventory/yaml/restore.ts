@@ -155,17 +155,8 @@ function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]):
       ];
       const order = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
       const as = (other: string): string => pairWithPattern(text, place, { pattern, patternAt }, other);
-      return [
-        {
-          from: place.from,
-          to: place.to,
-          text: joinPairs(
-            text,
-            place,
-            order.map(({ word }) => as(word)),
-          ),
-        },
-      ];
+      const pairs = order.map(({ word }) => as(word));
+      return [{ from: place.from, to: place.to, text: joinPairs(text, place, pairs) }];
     }),
   );
 }
@@ -280,5 +271,5 @@ function applyHunks(text: string, hunks: readonly Hunk[]): string {
       (now, { from, lines: { length }, rest }) => [...now.slice(0, from), ...rest, ...now.slice(from + length)],
       lines,
     );
-  return changed.map(({ body, eol }) => body + eol).join("");
+  return joinLines(changed);
 }

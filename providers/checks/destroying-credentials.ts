@@ -2,11 +2,10 @@
 import type { RetiredAs } from "../cluster/credentials/table.ts";
 import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
-import { isLeaving, leavesAs, leavingHosts, staysAs } from "../engine/model/change-hosts.ts";
+import { isLeaving, leavesAs, staysAs } from "../engine/model/change-hosts.ts";
 import { successorOf } from "../engine/model/declared-hosts.ts";
-import { matchingMembers, stayingEtcd } from "../engine/model/members.ts";
+import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines.ts";
 import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
-import { canonicalAddress } from "../formats/addresses.ts";
 import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
@@ -66,15 +65,10 @@ function ofMachine(
 
 /** The host must have left the cluster. If the cluster cannot be queried, nothing is destroyed. */
 function ofCluster(name: string, { world, change }: DestructionFacts): string | undefined {
-  const { cluster } = world;
-  const view = stayingEtcd(world, change);
-  if (view === undefined || !isReachable(cluster) || cluster.unknown.length > 0)
-    return "no master that stays could say whether the cluster still has it";
-  const [member] = matchingMembers(name, change, view.etcd.members);
-  if (member !== undefined) return `it is still the etcd member ${member.id}`;
-  if (cluster.nodes.some((node) => node.name === name)) return "its Node is still there";
-  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
-  const serves = cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address);
+  if (isTraceUnknown(world, change)) return "no master that stays could say whether the cluster still has it";
+  const { members, node, serves } = clusterTraceOf(name, world, change);
+  if (members[0] !== undefined) return `it is still the etcd member ${members[0]}`;
+  if (node !== undefined) return "its Node is still there";
   return serves ? "its API is still among the addresses of the kubernetes service" : undefined;
 }
 

@@ -63,15 +63,13 @@ function judgeLoadBalancer(
   name: string,
   facts: BalancerFacts,
   change: Change,
-  broken: ReadonlySet<string> = new Set(),
-): PreflightResult {
+  broken: ReadonlySet<string>,
+): Partial<PreflightResult> {
   const settings = change.settings.loadBalancers[name];
-  if (settings?.kind !== "haproxy") return { refusals: [], passing: [], notes: [] };
+  if (settings?.kind !== "haproxy") return {};
   const { config, service } = settings;
-  const refusal = (code: RefusalCode, why: string): PreflightResult => ({
+  const refusal = (code: RefusalCode, why: string) => ({
     refusals: [new Refusal(code, `${name}: ${why}`, { about: name })],
-    passing: [],
-    notes: [],
   });
   if (!facts.active) return refusal("balancer-stopped", "the service is not running; start it first");
   if (!/(?:^|\/)haproxy$/.test(facts.program))
@@ -208,11 +206,7 @@ export const dispensablePools = (world: World, change: Change): DispensablePool[
     const sections = undefinedIfRefused(() =>
       dispensableSections(facts.config, facts, settings, withLeavingNodes(change)),
     );
-    return (sections ?? []).map((section) => ({
-      balancer,
-      section,
-      risk: loneServerRisk(backendOf(section)),
-    }));
+    return (sections ?? []).map((section) => ({ balancer, section, risk: loneServerRisk(backendOf(section)) }));
   });
 
 /** Returns the change with all `lone-server` risks acknowledged, so that other checks can find further problems. */

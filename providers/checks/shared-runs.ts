@@ -17,15 +17,13 @@ import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { clusterTraceOf } from "../engine/model/foreign-machines.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { hasMember } from "../engine/model/members.ts";
-import { isAddressOf } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
-import { hostAndPort } from "../formats/etcd/conf.ts";
-import { ifReachable, isReachable } from "../formats/facts.ts";
-import { clientUrls } from "../formats/master-config.ts";
+import { isReachable } from "../formats/facts.ts";
 import { mastersWithoutEtcd } from "../formats/settings.ts";
 import { truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
-import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+import { listsEtcdHost } from "./etcd/members.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
 /**
@@ -116,14 +114,8 @@ function isListedReplacement({ name, kind }: Participant, situation: DecisionInp
   return kind === "replacement" && isListedAsMember(name, situation);
 }
 
-function isListedAsMember(name: string, { world, change }: DecisionInput): boolean {
-  const identity = identityOf(name, change);
-  return stayingMasters(change).some((master) => {
-    const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
-    const urls = undefinedIfRefused(() => clientUrls(text)) ?? [];
-    return urls.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? ""));
-  });
-}
+const isListedAsMember = (name: string, { world, change }: DecisionInput): boolean =>
+  stayingMasters(change).some((master) => listsEtcdHost(world.hosts[master], identityOf(name, change)));
 
 function asParticipant(listed: ListedOperation, situation: DecisionInput): Participant {
   const { name, role, operation } = listed;

@@ -21,14 +21,9 @@ export function findStoredData(name: string, world: World, change: Change): Depe
   if (storage === undefined) return joinDependents([]);
   const ofPods = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
   const parts = [...ofPods, findStorageGroups(name, world, change)].map((found) => ({ found }));
-  const unlisted =
-    room !== undefined && "unknown" in room
-      ? [
-          {
-            text: `could not list the pods (${room.unknown}), so their hostPath mounts, routers and registries were not checked`,
-          },
-        ]
-      : [];
+  const unlisted = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
+    text: `could not list the pods (${reason}), so their hostPath mounts, routers and registries were not checked`,
+  }));
   if ("unknown" in storage) {
     const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volumes-unanswered" } as const;
     const text = `could not check which volumes are on ${name} (${storage.unknown})`;
@@ -83,11 +78,9 @@ export function findServedVolumes(
   if (gluster.length > 0) {
     const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHost)))];
     const edit = `replace the address of ${name} in the Endpoints ${firstFew(endpoints)} (\`oc edit endpoints\`; heketi does not update them)`;
+    const names = gluster.map(({ shown }) => shown);
     found.push({
-      relation: `serves ${listVolumes(
-        "GlusterFS",
-        gluster.map(({ shown }) => shown),
-      )}`,
+      relation: `serves ${listVolumes("GlusterFS", names)}`,
       loss: dataLoss(name, `${glusterRemedy}, then ${edit}`),
       followUp: edit,
     });

@@ -41,11 +41,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     const where = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
     found.push({
       relation: `hosts the egress IP ${list(lost)}, without which that project's outgoing traffic is dropped`,
-      loss: {
-        code: "egress-lost",
-        risk,
-        remedy: `move it to ${where} (\`${release}\`, then \`${take}\`)`,
-      },
+      loss: { code: "egress-lost", risk, remedy: `move it to ${where} (\`${release}\`, then \`${take}\`)` },
       followUp: `once the Node of ${name} is deleted, give its egress IPs to ${where}: \`${take}\``,
     });
   }

@@ -5,12 +5,8 @@ import { stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
-import { ifReachable } from "../../formats/facts.ts";
-import { clientUrls } from "../../formats/master-config.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";
-import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type UndeclaredHost, contradictions, sightingsInWords } from "../list-of-masters/undeclared/hosts.ts";
 import {
   firstAddressOf,
@@ -18,6 +14,7 @@ import {
   isNamedMaster,
   undeclaredHosts,
 } from "../list-of-masters/undeclared/verdicts.ts";
+import { listsEtcdHost } from "./members.ts";
 
 interface FormerMember {
   readonly name: string;
@@ -62,9 +59,5 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
 /** If a member is not listed, an unmatched URL may be that member under a name that this program does not know. */
 function areAllMembersListed(world: World, change: Change): boolean {
   const members = Object.keys(hostsOfStayingMembers(change)).map((name) => identityOf(name, change));
-  return stayingMasters(change).every((master) => {
-    const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
-    const listed = (undefinedIfRefused(() => clientUrls(text)) ?? []).map((url) => hostAndPort(url)?.host ?? "");
-    return members.every((member) => listed.some((host) => isAddressOf(member, host)));
-  });
+  return stayingMasters(change).every((master) => members.every((host) => listsEtcdHost(world.hosts[master], host)));
 }

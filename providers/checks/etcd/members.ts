@@ -6,8 +6,10 @@ import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } fr
 import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { hostsOfMembers } from "../../engine/model/identity.ts";
-import { memberOfHost, matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { matchingMembers, memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
+import { hostAndPort } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
@@ -43,6 +45,10 @@ export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
 
 const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
   (isReachable(facts) && undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
+
+/** Checks whether a master's master-config.yaml lists the host in `etcdClientInfo.urls`. */
+export const listsEtcdHost = (facts: World["hosts"][string] | undefined, host: HostIdentity): boolean =>
+  etcdUrlsOf(facts).some((url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
 
 export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 

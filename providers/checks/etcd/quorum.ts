@@ -24,14 +24,10 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   if (view === undefined) return {};
   const observed = undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   if (observed === undefined) return {};
-  const alarms = view.etcd.alarms.map(
-    (alarm) =>
-      new Refusal(
-        "etcd-alarm",
-        `etcd has an alarm: ${alarm.alarm} on member ${alarm.memberId}: clear its cause first`,
-        { about: `${alarm.memberId} ${alarm.alarm}` },
-      ),
-  );
+  const alarms = view.etcd.alarms.map(({ alarm, memberId }) => {
+    const text = `etcd has an alarm: ${alarm} on member ${memberId}: clear its cause first`;
+    return new Refusal("etcd-alarm", text, { about: `${memberId} ${alarm}` });
+  });
   const ifGone = refuseCountIfGone(observed, membersOfferedAsGone(world, change, before), change);
   if (noHostLeaves(change)) {
     const notes = [toleranceInWords(quorumState(observed))];
@@ -52,15 +48,9 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
       : refuseMemberCount(stay.members, change.settings.acknowledge)),
     ...(stay.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
-  const lost =
-    now.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change))
-      ? [
-          new Refusal(
-            "quorum-lost",
-            `losing quorum: ${now.healthy} of ${now.members} members healthy, quorum needs ${now.quorum}, so no member can be removed: repair the others first`,
-          ),
-        ]
-      : [];
+  const isQuorumLost = now.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change));
+  const lostText = `losing quorum: ${now.healthy} of ${now.members} members healthy, quorum needs ${now.quorum}, so no member can be removed: repair the others first`;
+  const lost = isQuorumLost ? [new Refusal("quorum-lost", lostText)] : [];
   const { removals } = decideRemovals(removalQuestion(observed, change));
   const routine = [toleranceInWords(now, stay), ...removals.map(removalInWords)];
   return {

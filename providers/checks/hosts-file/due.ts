@@ -3,6 +3,7 @@ import { hostsCleanedLine, recordedLines } from "../../engine/ledger/ends.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
+import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { isDistinctive } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
@@ -37,12 +38,10 @@ export function findRunHold(world: World, change: Change): string | undefined {
 
 /** Returns how the cluster still uses the host after `change`, if it does. `all` is a change in which the host leaves. */
 export function findClusterUse(name: string, world: World, change: Change, all: Change): string | undefined {
-  const [cluster, isMember] = [ifReachable(world.cluster), hasMember(name, world, all)];
-  if (cluster === undefined || cluster.unknown.length > 0 || isMember === undefined)
-    return "the cluster could not be queried";
-  if (isMember && !leavesAs(name, change, "etcd")) return "an etcd member stays on that host";
+  if (isTraceUnknown(world, all)) return "the cluster could not be queried";
+  if (hasMember(name, world, all) && !leavesAs(name, change, "etcd")) return "an etcd member stays on that host";
   const isHost = addressMatcher(identityOf(name, all));
-  const isUsed = cluster.nodes.some(
+  const isUsed = ifReachable(world.cluster)?.nodes.some(
     (node) =>
       !leavesAs(node.name, change, "node") &&
       [node.name, node.called ?? "", node.address ?? ""].filter(isDistinctive).some(isHost),

@@ -1,7 +1,7 @@
 /** Decides which /etc/hosts entries of retired hosts are deleted, kept or restored on each declared host. */
 import type { SearchedHostsFile } from "../../cluster/host/hosts-file.ts";
 import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts";
-import { addressInChange, returningHosts } from "../../engine/model/change-hosts.ts";
+import { addressInChange, loginsOf, returningHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
 import { editOfHostFile } from "../../engine/model/planner.ts";
@@ -69,7 +69,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
 
 /** `report` and a master's return connect to the retired host, so this machine or the bastion must resolve its name. */
 function findOwnUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
-  const { logIn = change.hosts[retired]?.uncleaned?.logIn } = change.hosts[retired] ?? {};
+  const logIn = loginsOf(change)[retired] ?? uncleanedHosts(change)[retired]?.logIn;
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
   const isBastion = bastion !== undefined && bastion !== false && isAddressOf(identityOf(host, change), bastion.host);

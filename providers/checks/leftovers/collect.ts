@@ -1,6 +1,6 @@
 /** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
 import type { HostLeftovers, Leftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
-import { type FactSource, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, answeringMasters, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
@@ -55,9 +55,8 @@ async function askCluster(
   const silent = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // The cluster has just failed to respond, so each of the many queries would only wait for its own timeout.
   if (silent !== undefined) return { unreachable: silent };
-  const through = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
   let last: Leftovers["cluster"] = { unreachable: "no master to ask" };
-  for (const [name, address] of through.slice(0, 2)) {
+  for (const [name, address] of answeringMasters(world, change).slice(0, 2)) {
     last = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
     if (isReachable(last) && last.unknown.length === 0) return last;
   }

@@ -141,14 +141,8 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
         const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
         const asks = askerByName({ name, leaving: host.name }, on, facts, change);
         if (asks === undefined) return [];
-        if (others.length === 0)
-          return [
-            {
-              ...place,
-              asks,
-              outcome: { left: `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay` },
-            },
-          ];
+        const onlyLeaving = `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay`;
+        if (others.length === 0) return [{ ...place, asks, outcome: { left: onlyLeaving } }];
         const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
         return [{ ...place, outcome: { left } }];
       }),

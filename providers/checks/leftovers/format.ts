@@ -35,18 +35,14 @@ const mergeByPlace = (some: readonly Finding[], say: (outcome: FindingOutcome) =
 
 /** Returns one sentence for each place, such as `/etc/hosts:7 on master-0, master-1: delete the line …`. */
 export function findingsInWords(some: readonly Finding[], say: (outcome: FindingOutcome) => string): string[] {
-  const groups = new Map<string, { what: string; on: string[]; say: string }>();
-  for (const finding of mergeByPlace(some, say)) {
-    const what =
-      finding.lines.length === 0 ? finding.what : `${finding.what}:${truncatedList(finding.lines.map(String), 5)}`;
-    const key = `${what}\0${say(finding.outcome)}`;
-    const group = groups.get(key) ?? { what, on: [], say: say(finding.outcome) };
-    groups.set(key, { ...group, on: [...group.on, finding.on] });
-  }
-  const sentences = [...groups.values()].map(
-    ({ what, on, say }) =>
-      `${what}${on[0] === "the cluster" ? "" : ` on ${truncatedList(on, 6)}`}${say === "" ? "" : `: ${say}`}`,
-  );
+  const placeOf = ({ what, lines }: Finding): string =>
+    lines.length === 0 ? what : `${what}:${truncatedList(lines.map(String), 5)}`;
+  const groups = groupBy(mergeByPlace(some, say), (finding) => `${placeOf(finding)}\0${say(finding.outcome)}`);
+  const sentences = [...groups.values()].map((same) => {
+    const [hosts, advice] = [same.map(({ on }) => on), say(same[0].outcome)];
+    const where = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
+    return `${placeOf(same[0])}${where}${advice === "" ? "" : `: ${advice}`}`;
+  });
   return sentences.length <= mostNamed
     ? sentences
     : [...sentences.slice(0, mostNamed), `${sentences.length - mostNamed} more places`];

@@ -16,14 +16,10 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   const moved = stayingMasters(change).filter(
     (name) => name in before && before[name] !== stayingHosts(change)[name]?.address,
   );
-  const refusals = moved.map(
-    (name) =>
-      new Refusal(
-        "address-changed",
-        `the address of ${name} changes from ${before[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
-        { about: name },
-      ),
-  );
+  const refusals = moved.map((name) => {
+    const text = `the address of ${name} changes from ${before[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`;
+    return new Refusal("address-changed", text, { about: name });
+  });
   return { refusals };
 };
 

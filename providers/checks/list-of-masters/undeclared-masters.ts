@@ -28,14 +28,10 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
   const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
   const late = all
     .filter((verdict) => verdict.says === "leaves" && !isPlanned(verdict))
-    .map(
-      ({ undeclared, text }) =>
-        new Refusal(
-          "retirement-unplanned",
-          `${text}; that was not so a moment ago, and it is not in this plan: run this again`,
-          { about: undeclared.name },
-        ),
-    );
+    .map(({ undeclared, text }) => {
+      const message = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
+      return new Refusal("retirement-unplanned", message, { about: undeclared.name });
+    });
   return {
     refusals: [...all.flatMap(({ refusal }) => refusal ?? []), ...late],
     notes: all
@@ -75,9 +71,9 @@ const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(
 
 /** Returns the name under which the host was retired. If only its address is known, the address is matched. */
 const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): string | undefined =>
-  name === ""
-    ? Object.entries(retiredMasters(change)).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
-    : Object.entries(retiredMasters(change)).find(([retiredName]) => retiredName === name)?.[0];
+  Object.entries(retiredMasters(change)).find(([retiredName, address]) =>
+    name === "" ? addresses.includes(canonicalAddress(address)) : retiredName === name,
+  )?.[0];
 
 function judgeUnknownToState(
   world: World,

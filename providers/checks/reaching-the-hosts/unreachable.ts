@@ -31,22 +31,12 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
     const facts = world.hosts[name];
     // A master with an unhealthy etcd member is already refused for that reason.
     if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
-    return new Refusal(
-      "api-not-ready",
-      `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`,
-      {
-        about: name,
-      },
-    );
+    const text = `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`;
+    return new Refusal("api-not-ready", text, { about: name });
   }),
 });
 
-function* refuseStayingHost(
-  name: string,
-  world: World,
-  change: Change,
-  before: HostAddresses | undefined,
-): Generator<Refusal> {
+function* refuseStayingHost(name: string, world: World, change: Change, before?: HostAddresses): Generator<Refusal> {
   const facts = world.hosts[name];
   const isMaster = staysAs(name, change, "master");
   if (!isReachable(facts)) {

@@ -2,8 +2,9 @@
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { FactSource } from "../../../engine/lifecycle/fact-access.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
-import { filterKeys } from "../../../formats/collections.ts";
-import { isReachable } from "../../../formats/facts.ts";
+import { awaitValues, filterKeys, mapValues } from "../../../formats/collections.ts";
+import { ifReachable } from "../../../formats/facts.ts";
+import { haproxiesIn } from "../../../formats/settings.ts";
 import { undeclaredToVisit } from "./verdicts.ts";
 
 /** Collects `world.undeclared`, or nothing if every master is declared. Never throws. */
@@ -15,15 +16,13 @@ export async function collectUndeclared(session: FactSource, world: World, chang
   return { undeclared: { hosts, kept } };
 }
 
-async function lookAtKeptFiles(session: FactSource, world: World) {
-  const balancers = Object.entries(session.settings.loadBalancers).flatMap(([name, entry]) => {
-    const facts = world.balancers[name];
-    return entry.kind === "haproxy" && isReachable<BalancerFacts>(facts) && facts.config.files.length > 0
-      ? [{ name, address: entry.address, paths: facts.config.files.map(({ path }) => path) }]
-      : [];
+function lookAtKeptFiles(session: FactSource, world: World) {
+  const balancers = mapValues(haproxiesIn(session.settings), ({ address }, name) => {
+    const paths = ifReachable<BalancerFacts>(world.balancers[name])?.config.files.map(({ path }) => path) ?? [];
+    return paths.length === 0 ? undefined : { address, paths };
   });
-  const answers = balancers.map(async ({ name, address, paths }) => {
-    return [name, await session.driver.probes.keptBalancerFiles(session.host(name, address), paths)] as const;
-  });
-  return Object.fromEntries(await Promise.all(answers));
+  const { probes } = session.driver;
+  return awaitValues(balancers, ({ address, paths }, name) =>
+    probes.keptBalancerFiles(session.host(name, address), paths),
+  );
 }

@@ -8,6 +8,7 @@
 import { masterPaths } from "../../../cluster/paths.ts";
 import { returningMasters, stayingAs } from "../../../engine/model/change-hosts.ts";
 import { balancerWarning } from "../../../engine/model/declared-hosts.ts";
+import { isTraceUnknown } from "../../../engine/model/foreign-machines.ts";
 import { missingMasters } from "../../../engine/model/inventory.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
@@ -166,10 +167,7 @@ function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventor
 
 /** A host counts as missing from the cluster, etcd or the inventory only if all of them could be read. */
 const isWorldComplete = (world: World, change: Change): boolean =>
-  isReachable(world.cluster) &&
-  world.cluster.unknown.length === 0 &&
-  isReachable(world.inventory) &&
-  stayingEtcd(world, change) !== undefined;
+  !isTraceUnknown(world, change) && isReachable(world.inventory);
 
 const undeclaredInWords = ({ name, addresses }: UndeclaredHost): string => {
   const shown = escapeControls(name);

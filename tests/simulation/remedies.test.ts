@@ -319,7 +319,7 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
   "actions/etcd/join-refusals.ts": ["second-member"],
   "cluster/etcd/quorum.ts": ["below-three-masters", "even-members"],
   "checks/certificate-authorities.ts": ["authority-lost"],
-  "checks/dependents.ts": [
+  "checks/dependents/check.ts": [
     "replicas-stored",
     "volumes-unanswered",
     "egress-lost",

@@ -108,10 +108,8 @@ export function planAwaitedPods(hosts: readonly string[], world: World, change: 
   const unplaced = new Set(simulateRescheduling(facts, change).unplaced.map(({ pod }) => pod));
   const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplaced.has(pod));
   const starting = new Set(findStartingPods(pods, world, change));
-  const expected = groupBy(
-    pods.filter((pod) => pod.ready || starting.has(pod)),
-    controllerKey,
-  );
+  const readyOrStarting = pods.filter((pod) => pod.ready || starting.has(pod));
+  const expected = groupBy(readyOrStarting, controllerKey);
   const evicted = new Map<string, Map<string, ReadyPods>>();
   const addEvicted = (pod: ControlledPod): void => {
     const { namespace, owner, controller } = pod;
@@ -148,10 +146,8 @@ export function findDegradedApplications(
   world: World,
 ): { down: CapacityPod; evicted: CapacityPod }[] {
   const applicationOf = findApplications(world);
-  const evicted = groupBy(
-    moving.filter((pod) => pod.ready && isReplica(pod)),
-    applicationOf,
-  );
+  const readyReplicas = moving.filter((pod) => pod.ready && isReplica(pod));
+  const evicted = groupBy(readyReplicas, applicationOf);
   const notReady = (ifKnown(world.room)?.pods ?? []).filter((pod) => isReplica(pod) && !pod.ready && !pod.ending);
   return [...groupBy(notReady, applicationOf)].flatMap(([application, [down]]) => {
     const [pod] = evicted.get(application) ?? [];

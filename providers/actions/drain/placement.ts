@@ -52,13 +52,8 @@ export function placePods(
   const staying = usable.map(({ node }) => node);
   const share = (over: readonly CapacityNode[], besides: readonly CapacityPod[]): number => {
     const asking = [...over.flatMap(({ name }) => byNode.get(name) ?? []), ...besides];
-    return (
-      sumOf(asking, ({ asks }) => asks.memory) /
-      Math.max(
-        1,
-        sumOf(over, ({ offers }) => offers.memory),
-      )
-    );
+    const allocatable = sumOf(over, ({ offers }) => offers.memory);
+    return sumOf(asking, ({ asks }) => asks.memory) / Math.max(1, allocatable);
   };
 
   const placed = new PlacedPods(moving);

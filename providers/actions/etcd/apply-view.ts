@@ -67,16 +67,12 @@ export const noLeader = "0";
 /** Returns the leader that all etcd hosts report, or `noLeader`. Only the status query works without a leader. */
 export async function askWhoLeads(context: StepContext): Promise<{ leader: string; seen: string }> {
   const options = { what: "asking who leads etcd", deadline: 30 };
+  const parse = (stdout: string) => ({
+    leader: undefinedIfRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
+  });
   const answers = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
     const remote = remoteHostOf(context, host);
-    const answer = await queryHost(
-      remote,
-      `${etcdShell(remote.address)}\ne3 endpoint status -w json`,
-      options,
-      (stdout) => ({
-        leader: undefinedIfRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
-      }),
-    );
+    const answer = await queryHost(remote, `${etcdShell(remote.address)}\ne3 endpoint status -w json`, options, parse);
     return "leader" in answer
       ? { leader: answer.leader, seen: `${host}: leader ${answer.leader}` }
       : { leader: noLeader, seen: `${host}: ${answer.unreachable}` };

@@ -1,6 +1,6 @@
 /** Removes an etcd member, verifies that the other members are healthy, and sets the removed member's data aside. */
 import { setAsideScript } from "../../cluster/etcd/shell.ts";
-import { etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -20,6 +20,7 @@ import {
   listMemberIds,
   runEtcdctl,
 } from "./apply-view.ts";
+import { etcdManifest } from "./plan.ts";
 
 type RemoveMemberStep = Step<"remove-member">;
 
@@ -154,11 +155,7 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
   }
   await requireChangeAllowed(context);
   const to = `${masterPaths.etcdData}.removed-${context.session.run}`;
-  const script = setAsideScript({
-    from: masterPaths.etcdData,
-    to,
-    manifest: `${masterPaths.pods}/${etcdPod.manifest}`,
-  });
+  const script = setAsideScript({ from: masterPaths.etcdData, to, manifest: etcdManifest });
   await remoteHostOf(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
   context.say(`${host}: etcd's data is ${to} now`);
 }

@@ -59,11 +59,7 @@ async function surveyOnce(
   host: Pick<RemoteHost, "address" | "ask">,
   addresses: Readonly<Record<string, MemberAddress>>,
 ): Promise<Pick<MemberSurvey, "revision" | "members">> {
-  const ask = async (
-    members: Readonly<Record<string, MemberAddress>>,
-    what: string,
-    revision?: string,
-  ): Promise<string> => {
+  const ask = async (members: typeof addresses, what: string, revision?: string): Promise<string> => {
     const urls = Object.values(members).map(({ url }) => url);
     return (await host.ask(surveyScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
   };

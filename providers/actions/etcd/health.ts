@@ -158,11 +158,9 @@ const answeringMembers = ({ members }: MemberSurvey) =>
 function noteMissingHashes(survey: MemberSurvey): string[] {
   const all = answeringMembers(survey);
   const without = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
-  return without.length === 0
-    ? []
-    : [
-        `${without.length === all.length ? "this etcd" : `the etcd of ${truncatedList(without, 4)}`} has no hash of its data (it came with 3.3): that all members hold the same is not proved`,
-      ];
+  if (without.length === 0) return [];
+  const subject = without.length === all.length ? "this etcd" : `the etcd of ${truncatedList(without, 4)}`;
+  return [`${subject} has no hash of its data (it came with 3.3): that all members hold the same is not proved`];
 }
 
 function noteUncomparedData(survey: MemberSurvey): string[] {

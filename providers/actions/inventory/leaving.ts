@@ -55,12 +55,8 @@ const groupsLeftBy = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
 /** Returns a title such as `take a out of every group and b out of [etcd]`. */
 export function takingOut(hosts: readonly LeavingIdentity[]): string {
   const rank = ({ onlyEtcd, keeps = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keeps.length);
-  const parts = [
-    ...groupBy(
-      hosts.toSorted((a, b) => rank(a) - rank(b)),
-      groupsLeftBy,
-    ),
-  ].map(([where, some]) => {
+  const sorted = hosts.toSorted((a, b) => rank(a) - rank(b));
+  const parts = [...groupBy(sorted, groupsLeftBy)].map(([where, some]) => {
     const names = some.map(({ name }) => name);
     return `${truncatedList(names, mostInTitle)} out of ${where}`;
   });
@@ -83,13 +79,8 @@ export function namesOfLeaving(inventory: InventoryFacts, identities: readonly H
 /** Returns the leaving hosts' files and folders in `host_vars`, under every name that the inventory uses for them. */
 export function varsOfLeaving(inventory: InventoryFacts, change: Change): string[] {
   if ((inventory.hostVars ?? []).length === 0) return [];
-  return hostVarsOf(
-    inventory,
-    new Set([
-      ...namesOfLeaving(inventory, leavingWholly(inventory.texts.read(), change)),
-      ...aliasesByHostVars(inventory, change),
-    ]),
-  );
+  const names = namesOfLeaving(inventory, leavingWholly(inventory.texts.read(), change));
+  return hostVarsOf(inventory, new Set([...names, ...aliasesByHostVars(inventory, change)]));
 }
 
 /** Returns the aliases that only `host_vars` links to a leaving host, even if their inventory lines are gone. */

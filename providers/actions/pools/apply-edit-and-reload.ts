@@ -74,12 +74,9 @@ function editCheckedFile(
   edit: FileReplacement,
 ): Promise<void> {
   const shell = unitShell(haproxySettings(context, name).service);
-  return applyEdit(
-    context,
-    remoteHostOf(context, name),
-    edit,
-    (temporary) => `${shell}\nas_unit ${checkCommand(facts, { [edit.before.path]: temporary })} 2>&1`,
-  );
+  const check = (temporary: string) =>
+    `${shell}\nas_unit ${checkCommand(facts, { [edit.before.path]: temporary })} 2>&1`;
+  return applyEdit(context, remoteHostOf(context, name), edit, check);
 }
 
 /** @throws Error with the output of the failed reload, or with the expectations that were not met in time */
@@ -138,10 +135,8 @@ async function restoreOldFiles(
     const before = { path, text: file.text, sha256: file.sha256 };
     await applyEdit(context, host, { before, after: edit.before.text });
   }
-  const wanted = expectServers(
-    "up",
-    gone.filter((server) => isServerUp(facts.stats ?? [], server)),
-  );
+  const wereUp = gone.filter((server) => isServerUp(facts.stats ?? [], server));
+  const wanted = expectServers("up", wereUp);
   try {
     await loadAndProve(context, name, facts, wanted, "load");
     await undrainServers(context, name, facts, drained); // A state file may have preserved the drain.

@@ -125,10 +125,8 @@ async function returnToPools(
   const identity = identityAtBalancer(facts, node.name, context.change);
   const lines = switchableLines(facts.config, identity);
   if (lines.length === 0) return;
-  const back = expectServers(
-    "up",
-    lines.filter(({ weightless }) => !weightless),
-  );
+  const weighted = lines.filter(({ weightless }) => !weightless);
+  const back = expectServers("up", weighted);
   const edits = serviceEdits(name, facts, identity, false);
   // Without a runtime socket, reload even if nothing is edited. An interrupted run may have skipped the reload.
   if (edits.length > 0 || !canSetState(facts)) return editLoadProve(context, name, facts, edits, back);

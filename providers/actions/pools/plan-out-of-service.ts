@@ -36,11 +36,8 @@ export function describeTakeOut(world: World, balancer: string, name: string, ch
 
 /** Returns the haproxies that would send clients to a reinstalled master's open port before its API is ready. */
 export function poolsToLeave(name: string, world: World, change: Change): string[] {
-  if (
-    returningHosts(change)[name]?.anew !== true ||
-    ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) !== false
-  )
-    return [];
+  const isApiOff = ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === false;
+  if (returningHosts(change)[name]?.anew !== true || !isApiOff) return [];
   const after = afterReturn(change);
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);

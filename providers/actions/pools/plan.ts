@@ -279,8 +279,6 @@ export function withLostLines(
   name: string,
   change: Change,
 ): HaproxyConfig {
-  return (
-    undefinedIfRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
-    config
-  );
+  const restore = () => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change));
+  return undefinedIfRefused(restore)?.config ?? config;
 }

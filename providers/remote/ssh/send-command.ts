@@ -34,18 +34,18 @@ export const secretsOf = ({ sshPassphrase }: SshSettings, ofCommand: readonly st
   ...(sshPassphrase === undefined ? [] : [sshPassphrase]),
 ];
 
+/** A `query` only reads, a `change` may modify the host, and a `hold` keeps running in order to hold a lock. */
+export type CommandKind = "query" | "change" | "hold";
+
 export interface CommandToSend {
+  readonly kind: CommandKind;
   readonly what: string;
   /** The script as the caller wrote it. Used in messages. */
   readonly script: string;
   /** Builds the SSH command line, with the shell code `prefix` inserted before the script. */
   readonly line: (prefix: string) => string;
-  /** It only reads, and `collect` reads its output, so it can check the login shell on the way. */
-  readonly isQuery: boolean;
   /** Seconds to wait for the host to start the command. */
   readonly deadline: number;
-  /** It may change something. */
-  readonly changes: boolean;
   readonly secrets?: readonly string[] | undefined;
 }
 
@@ -83,8 +83,9 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
     let since = performance.now();
     const took = () => performance.now() - since;
     try {
-      const isMarked = intent.isQuery && !connection.isLoginQuiet;
-      if (!intent.isQuery && !connection.isLoginQuiet && !isLost(connection)) {
+      // A query can check the login shell itself, because it changes nothing and `collect` reads its output.
+      const isMarked = intent.kind === "query" && !connection.isLoginQuiet;
+      if (intent.kind !== "query" && !connection.isLoginQuiet && !isLost(connection)) {
         await requireQuietLogin(connection);
         since = performance.now();
       }
@@ -93,7 +94,7 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
       });
       if (isLost(connection)) throw new Unsent();
       const sent = await startCommand(connection, intent.line(isMarked ? printMarkShell : ""), intent.deadline * 1000);
-      const fault = context.sent(intent.changes);
+      const fault = context.sent(intent.kind === "change");
       if (fault === "drop-link") void connection.break();
       const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(sent) : sent;
       void running.ended.then(() => connection.leave());

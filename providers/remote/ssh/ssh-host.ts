@@ -16,11 +16,11 @@ import {
 import { withTiming } from "../machine/timings.ts";
 import { type CarriedLines, noLines } from "../record/journal.ts";
 import { recordBeginning, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
-import { sshCommandLine, sudoRefusal } from "./command-line.ts";
+import { sshCommandLine, sudoRefusal, type Wrapping } from "./command-line.ts";
 import { deferred } from "./deferred.ts";
 import { stopCommand } from "./exec.ts";
 import { readFirstLine, keepTail, watchOutput, type Stall } from "./output.ts";
-import { sendCommand, type SentCommand, type HostContext, secretsOf } from "./send-command.ts";
+import { sendCommand, type CommandKind, type SentCommand, type HostContext, secretsOf } from "./send-command.ts";
 import type { SshTarget } from "./settings.ts";
 
 export class SshHost implements RemoteHost {
@@ -35,24 +35,20 @@ export class SshHost implements RemoteHost {
   }
 
   ask(script: string, options: CommandOptions): Promise<CommandResult> {
-    return withTiming("command", `${this.name}: ${options.what}`, () => this.#send(script, options, false));
+    return withTiming("command", `${this.name}: ${options.what}`, () => this.#send(script, options, "query"));
   }
 
   run(script: string, options: CommandOptions): Promise<CommandResult> {
     return recordCommand(this.#sent(script, options), () =>
       withTiming("command", `${this.name}: ${options.what}`, () =>
-        this.#send(...withCommandFault(this.name, script, options), true),
+        this.#send(...withCommandFault(this.name, script, options), "change"),
       ),
     );
   }
 
-  async #send(script: string, options: CommandOptions, changes: boolean): Promise<CommandResult> {
-    const begun = await this.#begin(script, options, {
-      deadline: options.deadline,
-      stdin: options.stdin !== undefined,
-      changes,
-      isQuery: !changes,
-    });
+  async #send(script: string, options: CommandOptions, kind: "query" | "change"): Promise<CommandResult> {
+    const wrapping = { deadline: options.deadline, stdin: options.stdin !== undefined };
+    const begun = await this.#begin(kind, script, options, wrapping);
     const limit = options.limit ?? defaultOutputLimit;
     const left = begun.since + options.deadline * 1000 - performance.now();
     const got = await begun.collect({ stdin: options.stdin, deadline: left, limit });
@@ -97,7 +93,7 @@ export class SshHost implements RemoteHost {
 
   async #stream(original: string, wanted: StreamOptions): ReturnType<RemoteHost["stream"]> {
     const [script, options] = withCommandFault(this.name, original, wanted);
-    const begun = await this.#begin(script, options, { deadline: options.deadline, stdin: false, changes: true });
+    const begun = await this.#begin("change", script, options, { deadline: options.deadline, stdin: false });
     const seen: Record<Stall, string> = {
       deadline: `not finished within ${options.deadline} s, so it was ended`,
       idle: `no byte for ${options.idle} s, so it was ended`,
@@ -127,7 +123,7 @@ export class SshHost implements RemoteHost {
   async hold(script: string, options: HoldOptions): Promise<HeldCommand> {
     // Use a separate connection. With `MaxSessions 1`, this command would otherwise block all other commands.
     const aside = { ...this.#context, open: this.#context.openAside };
-    const begun = await this.#begin(script, options, { stdin: true, changes: false }, noLines, aside);
+    const begun = await this.#begin("hold", script, options, { stdin: true }, noLines, aside);
     const { channel, ended } = begun.running;
     const stderr = keepTail(channel.stderr);
     const late = deferred<"late">();
@@ -147,16 +143,17 @@ export class SshHost implements RemoteHost {
 
   /** Sends a script. The same command first writes any audit lines that are queued for the host's journal. */
   async #begin(
+    kind: CommandKind,
     script: string,
     options: { what: string; deadline: number; secrets?: readonly string[] },
-    { changes, isQuery = false, ...w }: { deadline?: number; stdin: boolean; changes: boolean; isQuery?: boolean },
+    wrapping: Omit<Wrapping, "become">,
     carried = this.#context.journal.take(),
     context = this.#context,
   ): Promise<SentCommand & { carried: CarriedLines }> {
     const { become } = this.#context.settings;
-    const line = (prefix: string): string => sshCommandLine(prefix + carried.script + script, { become, ...w });
+    const line = (prefix: string): string => sshCommandLine(prefix + carried.script + script, { become, ...wrapping });
     const { what, deadline, secrets } = options;
-    const intent = { what, script, line, deadline, changes, isQuery, secrets };
+    const intent = { kind, what, script, line, deadline, secrets };
     const begun = await sendCommand(context, intent).catch((error: unknown) => {
       if (error instanceof RemoteError && error.outcome === "not-done") carried.back();
       throw error;

@@ -29,6 +29,7 @@ export function refuseOtherRoutes(
 
 interface Route {
   readonly to: string;
+  /** Describes for a refusal what the line does to the named host. */
   readonly does: (name: string) => string;
 }
 

@@ -26,6 +26,7 @@ export interface Inventories {
   /** The host declarations of all files. If there are several files, each declaration includes its path. */
   readonly inventory: { readonly hosts: readonly HostDeclaration[] };
   readonly resolved: ResolvedInventory;
+  /** The variables from the `group_vars` and `host_vars` folders next to the inventory. */
   readonly beside: VarsFiles;
 }
 

@@ -13,6 +13,7 @@ interface KnownOfTexts {
 export class InventoryTexts<File extends NamedText = NamedText> {
   /** The files in the order in which Ansible reads them. */
   readonly files: readonly File[];
+  /** The variables from the `group_vars` and `host_vars` folders next to the inventory. */
   readonly beside: VarsFiles;
   readonly #known: KnownOfTexts;
 

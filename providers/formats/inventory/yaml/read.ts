@@ -27,6 +27,7 @@ export interface HostPair extends HostPattern {
   readonly group: string;
   /** The 1-based line number of the key. */
   readonly line: number;
+  /** The pair's position in Ansible's reading order. */
   readonly when: number;
   readonly variables: Variables;
   /** The offsets of the key's start (with quotes) and of the pair's end (without trailing space or comment). */

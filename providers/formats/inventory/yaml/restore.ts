@@ -75,9 +75,11 @@ function undoRemoval(text: string, former: YamlInventory, missing: readonly Miss
   return joinLines(withInsertions(splitLines(text), insertions));
 }
 
+/** The former file (`then`), that file without the host (`base`), the current file (`lines`). */
 interface AlignedTexts {
   readonly base: readonly PlacedLine[];
   readonly lines: readonly PlacedLine[];
+  /** For each line of `base`, its index in `lines`. */
   readonly aligned: readonly (number | undefined)[];
   readonly then: readonly PlacedLine[];
 }

@@ -5,7 +5,14 @@
  */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import { type RunResult, type StepBegins, type StepResult, beginningAndEnd, maskedReason } from "./entries.ts";
+import {
+  type RunBegins,
+  type RunResult,
+  type StepBegins,
+  type StepResult,
+  beginningAndEnd,
+  maskedReason,
+} from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { type OpenStep, type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";
 import { packageVersion, programVersion, runOrigin } from "./origin.ts";
@@ -27,16 +34,10 @@ export interface StepToRecord {
 }
 
 /** The hosts that a run affects, by name. */
-export interface RunSubject {
-  readonly leaves: readonly string[];
-  readonly stays: readonly string[];
-  readonly members?: readonly string[];
-  readonly nodes?: readonly string[];
-  readonly returns?: readonly string[];
-  readonly joins?: readonly string[];
-  readonly adopts?: readonly string[];
-  readonly only?: "backup";
-}
+export type RunSubject = Pick<
+  RunBegins,
+  "leaves" | "stays" | "members" | "nodes" | "returns" | "joins" | "adopts" | "only"
+>;
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

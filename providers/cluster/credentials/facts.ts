@@ -157,12 +157,7 @@ function certificateIn(line: string): Pick<FoundCredential, "subject" | "notAfte
   if (line === "token") return { token: true };
   const [, subject] = /^subject=\s*([^=].{0,300})$/.exec(line) ?? [];
   if (subject !== undefined) return { subject: escapeControls(subject).slice(0, 200) };
-  const at = certificateEnd(line);
-  return at === undefined ? {} : { notAfter: new Date(at * 1000).toISOString() };
-}
-
-function certificateEnd(line: string): number | undefined {
   const [, end = ""] = /^notAfter=([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d \d{4} GMT)$/.exec(line) ?? [];
   const at = Date.parse(end);
-  return Number.isNaN(at) ? undefined : at / 1000;
+  return Number.isNaN(at) ? {} : { notAfter: new Date(at).toISOString() };
 }

@@ -83,20 +83,15 @@ export const largestLag = 1000n;
  * members, learners, healthy followers, and the leader last. Ties keep their listed order.
  */
 export function decideRemovals(question: RemovalQuestion): RemovalDecision {
-  const { members, leaving, acknowledge, planned, counted = "master" } = question;
+  const { members, leaving, acknowledge, planned = [], counted = "master" } = question;
   const going = members.filter((member) => leaving.includes(member.name));
   const staying = members.filter((member) => !leaving.includes(member.name));
   const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
   if (going.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
   const best = going.toSorted((first, second) => rank(first) - rank(second));
-  const order =
-    planned === undefined
-      ? best
-      : best.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
-  const removals = order.map((member, n): MemberRemoval => {
-    const [before, after] = [n, n + 1].map((removed) => quorumState(membersWithout(members, order.slice(0, removed))));
-    return { name: member.name, id: member.id, before: before ?? quorumState([]), after: after ?? quorumState([]) };
-  });
+  const order = best.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
+  const stateAfter = (removed: number) => quorumState(membersWithout(members, order.slice(0, removed)));
+  const removals = order.map(({ name, id }, n) => ({ name, id, before: stateAfter(n), after: stateAfter(n + 1) }));
   const left = staying.filter((member) => !member.learner).length;
   const noneLeft = "refusing to remove the last etcd member: the cluster's data would be gone; keep one master";
   const reasons = [

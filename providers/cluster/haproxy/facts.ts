@@ -5,6 +5,7 @@ import { HaproxyConfig } from "../../formats/haproxy/edit.ts";
 import { type ServerStats, statsOf } from "../../formats/haproxy/stats.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../formats/unit-properties.ts";
 import {
   type IdentityFacts,
@@ -35,7 +36,7 @@ export interface BalancerFacts {
   readonly workers: boolean;
   /** Whether this program wrote a configuration file that haproxy has not loaded yet. */
   readonly unloaded: boolean;
-  /** Undefined if no stats socket responds. */
+  /** Undefined if no stats socket responds, or if its output is truncated. */
   readonly stats: readonly ServerStats[] | undefined;
   /** The path of the stats socket. Empty if there is none. */
   readonly socket: string;
@@ -76,7 +77,7 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
     version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
     workers: words.some((word) => word === "-W" || word === "-Ws"),
     unloaded: isUnloaded(parts),
-    stats: stats?.state === 0 ? statsOrNothing(partText(stats)) : undefined,
+    stats: stats?.state === 0 ? undefinedIfRefused(() => statsOf(partText(stats))) : undefined,
     socket: socket.join(" "),
     admin: level === "0",
     ...(api !== undefined && { api }),
@@ -129,13 +130,4 @@ function isUnloaded(parts: ReadonlyMap<string, OutputPart>): boolean {
     // One second of tolerance is needed, because ps reports whole seconds from a different clock.
     return kept > 0 && Math.abs(kept - written) <= editSeconds && written > born + 1;
   });
-}
-
-/** Returns undefined if the statistics are truncated. */
-function statsOrNothing(csv: string): ServerStats[] | undefined {
-  try {
-    return csv.includes("pxname") ? statsOf(csv) : undefined;
-  } catch {
-    return undefined;
-  }
 }

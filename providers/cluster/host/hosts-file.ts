@@ -69,12 +69,7 @@ const managersByComment: readonly (readonly [comment: RegExp, manager: string])[
 
 /** Returns a reason not to edit the file if a comment says that another tool manages it, and otherwise undefined. */
 export function findManagerComment(text: string): string | undefined {
-  const comments = text.split("\n").filter((line) =>
-    line
-      .replace(/^\uFEFF/, "")
-      .trimStart()
-      .startsWith("#"),
-  );
+  const comments = text.split("\n").filter((line) => line.trimStart().startsWith("#"));
   const [, manager] = managersByComment.find(([pattern]) => comments.some((line) => pattern.test(line))) ?? [];
   return manager && `a comment in it says that ${manager} manages it`;
 }

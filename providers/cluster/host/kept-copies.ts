@@ -24,18 +24,13 @@ export interface UndeclaredFacts {
   readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
 }
 
+const readNewestCopy = (path: string, n: number): string =>
+  sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"\n`;
+
 /** Reads the newest copy of each of these files. */
 export const keptProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
-${paths
-  .map(
-    (
-      path,
-      n,
-    ) => sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"
-`,
-  )
-  .join("")}`);
+${paths.map(readNewestCopy).join("")}`);
 
 export function keptFacts(stdout: string): KeptFile[] {
   const parts = parseFramedOutput(stdout);

@@ -48,12 +48,11 @@ const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefi
 
 const strayRefusal = (files: readonly NamedText[], leaving: readonly LeavingIdentity[], why = ""): Refusal => {
   const paths = files.map(({ path }) => path);
+  const names = leaving.map(({ name }) => name);
+  const pronoun = paths.length === 1 ? "it" : "them";
   return new Refusal(
     "stray-files",
-    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(
-      leaving.map(({ name }) => name),
-      5,
-    )} up again${why}: rename ${paths.length === 1 ? "it" : "them"} so that neither reads ${paths.length === 1 ? "it" : "them"}, with \`${renameCommand(paths)}\``,
+    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(names, 5)} up again${why}: rename ${pronoun} so that neither reads ${pronoun}, with \`${renameCommand(paths)}\``,
   );
 };
 

@@ -16,8 +16,9 @@ else
 fi
 } 2>&1 | tail -c 65536`;
 
+const fatalPattern = /^F\d{4} |\bpanic: /;
 /** Error patterns, the most reliable first. klog starts fatal and error lines with F or E and the date. */
-const errorSigns = [/^F\d{4} |\bpanic: /, /\b(?:fatal|invalid|error|failed|cannot|could not)\b/i, /^E\d{4} /];
+const errorSigns = [fatalPattern, /\b(?:fatal|invalid|error|failed|cannot|could not)\b/i, /^E\d{4} /];
 
 /** Returns the log's last error with its continuation line, or the last line if there is no error. */
 export function lastWordsIn(log: string): string {
@@ -62,4 +63,4 @@ export const hasCrashed = ({ method }: RestartRequest, backOffs: readonly number
   backOffs.length > (method === "master-restart" ? 1 : 0);
 
 /** Detects a fatal klog message or a Go panic. */
-export const isFatal = (logLine: string): boolean => /^F\d{4} |\bpanic: /.test(logLine);
+export const isFatal = (logLine: string): boolean => fatalPattern.test(logLine);

@@ -183,11 +183,8 @@ export function masterFacts(stdout: string): MasterFacts {
     files: filterKeys(wanted, (_key, facts) => facts !== undefined),
     unreadable: ["etcd.conf", "master-config", "master.env", "flanneld", "manifest"].flatMap((name) => {
       const state = parts.get(name)?.state;
-      return state === "large"
-        ? [`${name} is larger than 4 MiB`]
-        : state === "unreadable"
-          ? [`${name} is no readable file`]
-          : [];
+      if (state === "large") return [`${name} is larger than 4 MiB`];
+      return state === "unreadable" ? [`${name} is no readable file`] : [];
     }),
     manifests: staticPodManifests
       .map((name) => partText(parts.get(`mounts:${name}`)))

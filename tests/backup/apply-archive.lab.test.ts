@@ -1,6 +1,6 @@
 /**
- * Archives through a throw-away sshd on this machine: odd trees, full disks, broken links, hostile hosts, retention,
- * encryption. What a master really holds is in tests/lab/backups.ts, on the lab.
+ * Creates archives through a temporary local sshd: unusual files, full disks, lost connections, malicious hosts and
+ * encryption. tests/lab/backups.ts tests the contents of a real master's backup.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -38,7 +38,7 @@ import { waitUntil } from "../remote/until.ts";
 const name = "master-1.example.com";
 const root = mkdtempSync(join(tmpdir(), "archive-"));
 const [there, here] = [join(root, "there"), join(root, "here")];
-/** Odd names, kinds, modes and owners; and a file that is nearly all hole. */
+/** `tree` has unusual names, types, modes and owners. `hole` has a sparse file with almost no data. */
 const [tree, hole] = [join(root, "tree"), join(root, "hole")];
 let sshd: Sshd;
 let connections: Connections;
@@ -88,12 +88,12 @@ const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } 
 });
 const namesIn = (folder: string, run: string): string[] =>
   existsSync(folder) ? readdirSync(folder).filter((name) => name.includes(run)) : [];
-/** Names of a run, on the host and here. */
+/** Lists the file names of a run, both on the host and locally. */
 const leftOf = (run: string) => [...namesIn(join(there, name), run), ...namesIn(join(here, name), run)];
 const manifest = (archive: string) =>
   JSON.parse(readFileSync(manifestPath(archive), "utf8")) as Record<string, unknown> & { entries: ArchiveEntry[] };
 
-/** The host with its scripts or its streams changed on the way. */
+/** Wraps the host so that its scripts or streams are modified in transit. */
 const meddled = (options: { run?: (s: string) => string; stream?: (s: string) => string }): RemoteHost => ({
   name,
   address: host.address,
@@ -103,10 +103,7 @@ const meddled = (options: { run?: (s: string) => string; stream?: (s: string) =>
   hold: (s, r) => host.hold(s, r),
 });
 
-/**
- * Every name below a folder with kind, mode, owner, link, hash and extended attributes, as this machine's python sees
- * them.
- */
+/** Uses Python to list every path in a folder with its type, mode, owner, link, hash and extended attributes. */
 const walk = (folder: string): string =>
   execFileSync(
     "python3",
@@ -133,7 +130,7 @@ print("\\n".join(sorted(rows)))`,
   );
 
 describe("an archive", () => {
-  test("equals the tree: odd names, owners, modes, links, holes, attributes; sockets are told, not fatal", async () => {
+  test("preserves unusual names, owners, modes, links, sparse files and attributes, and only reports sockets", async () => {
     const lines: string[] = [];
     const content = { paths: [tree, hole], noted: [join(tree, "missing")], packages: false };
     const record = await takeArchive(host, order("odd", { said: lines, content }));
@@ -147,7 +144,7 @@ describe("an archive", () => {
     assert.deepEqual(manifest(record.archive)["absent"], [join(tree, "missing")]);
   });
 
-  test("is private, verified on both sides, and its manifest lists every entry with size, mode and hash", async () => {
+  test("is private and verified on both sides, and its manifest lists every entry with size, mode and hash", async () => {
     const content = { paths: [tree, hole], noted: [], packages: true };
     const record = await takeArchive(host, order("listed", { content }));
     const modes = [record.archive, manifestPath(record.archive), record.path].map(
@@ -173,17 +170,17 @@ describe("an archive", () => {
     assert.equal(inTree("dangling")?.target, "../nowhere/else");
     assert.ok((fields["tools"] as string[]).some((tool) => tool.startsWith("tar: tar (GNU tar)")));
     assert.ok(Number(fields["packages"]) > 50);
-    // serials of certificate authorities are told only where they belong
+    // CA serial numbers are recorded only for files at the real CA paths.
     assert.deepEqual(fields["serials"], {});
   });
 
-  test("keeps what the file system calls a link to another folder, with what is behind it", async () => {
+  test("includes both a link to a folder and the contents of that folder", async () => {
     const options = order("behind", { content: { paths: [join(tree, "link")], noted: [], packages: false } });
     const entries = manifest((await takeArchive(host, options)).archive).entries.map((entry) => entry.path);
     assert.ok(entries.includes(`${tree.slice(1)}/link`) && entries.includes(`${tree.slice(1)}/real/s`));
   });
 
-  test("has what lies within another of its paths once", async () => {
+  test("includes each file once, even if the backed-up paths overlap", async () => {
     const within = join(tree, "real");
     const paths = [within, tree, join(within, "s"), tree, hole];
     const record = await takeArchive(host, order("within", { content: { paths, noted: [], packages: false } }));
@@ -192,7 +189,7 @@ describe("an archive", () => {
     assert.ok([join(within, "s"), join(hole, "sparse")].every((path) => names.includes(path.slice(1))));
   });
 
-  test("a large one is compressed only where that halves it", async () => {
+  test("is compressed, if it is large, only when that halves its size", async () => {
     const [text, noise] = ["text", "noise"].map((part) => join(root, part)) as [string, string];
     [text, noise].forEach((folder) => mkdirSync(folder));
     writeFileSync(join(text, "file"), "all work and no play\n".repeat(3_500_000));
@@ -207,14 +204,14 @@ describe("an archive", () => {
     [dense, plain].forEach((record) => [record.archive, record.path].forEach((path) => rmSync(path)));
   });
 
-  test("a file that grows and one that goes while it is read are told and not fatal", async () => {
+  test("reports a file that grows or disappears while it is read, and does not fail", async () => {
     const moving = join(root, "moving");
     mkdirSync(moving);
     writeFileSync(join(moving, "log"), randomBytes(3_000_000));
     for (let n = 0; n < 300; n += 1) writeFileSync(join(moving, `file-${n}`), randomBytes(20_000));
     const writer = spawn("sh", [
       "-c",
-      // without a process for each byte: it must be quicker than tar
+      // The loop starts no process per byte, because it must be faster than tar.
       `cd ${moving}; while :; do for n in 1 2 3 4 5 6 7 8 9; do printf x >>log; done; set -- file-*; rm -f "$1"; done`,
     ]);
     const lines: string[] = [];
@@ -231,9 +228,9 @@ describe("an archive", () => {
   });
 });
 
-/** The stream stands still after two megabytes. */
+/** Makes the stream stall after two megabytes. */
 const halting = (script: string) => script.replace("| copy", "| { head -c 2000000; sleep 120; cat; } | copy");
-/** Resolves when bytes of a run lie on both sides. */
+/** Resolves once a run has written data both on the host and locally. */
 const underWay = (run: string) =>
   waitUntil(() =>
     [join(there, name), join(here, name)].every((folder) =>
@@ -241,7 +238,7 @@ const underWay = (run: string) =>
     ),
   );
 
-describe("what cannot be trusted gets no final name", () => {
+describe("an archive that cannot be trusted does not get its final name", () => {
   const failures: [string, Parameters<typeof meddled>[0], RegExp][] = [
     [
       "truncated",
@@ -287,7 +284,7 @@ describe("what cannot be trusted gets no final name", () => {
     ["wrong-host", { run: (s) => s.replaceAll(tree.slice(1), "no/such/tree") }, /none of the paths to save is there/],
   ];
   for (const [run, how, message] of failures)
-    test(`${run}: refused, and nothing of it is left on either side`, async () => {
+    test(`${run}: is refused, and leaves no file on the host or locally`, async () => {
       await assert.rejects(takeArchive(meddled(how), order(run)), (error) => {
         assert.ok(error instanceof RemoteError, String(error));
         assert.match(error.message, message);
@@ -296,7 +293,7 @@ describe("what cannot be trusted gets no final name", () => {
       assert.deepEqual(leftOf(run), []);
     });
 
-  test("what a host prints is shown without its control characters", async () => {
+  test("control characters in a host's output are not shown", async () => {
     const shouting = meddled({
       stream: (s) => s.replace("head -n 40", "printf 'note \\033[2Jgone\\n' >&2; head -n 40"),
     });
@@ -305,7 +302,7 @@ describe("what cannot be trusted gets no final name", () => {
     assert.match(lines.join("\n"), /\\x1b\[2Jgone/);
   });
 
-  test("the link breaks in the middle of the stream: no final name, and the next run completes and clears up", async () => {
+  test("a connection lost during the transfer leaves no finished file, and the next run completes and cleans up", async () => {
     const big = join(root, "big");
     mkdirSync(big);
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
@@ -324,13 +321,13 @@ describe("what cannot be trusted gets no final name", () => {
   });
 });
 
-describe("killed with -9 in the middle of the stream", () => {
-  test("no partial file under a final name; the next run completes and clears up", async () => {
+describe("a run killed with SIGKILL during the transfer", () => {
+  test("leaves no partial file under a final name, and the next run completes and cleans up", async () => {
     const big = join(root, "killed");
     mkdirSync(big);
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
     const over = { content: { paths: [big], noted: [], packages: false } };
-    // a process of its own, as the provider is: killed when bytes are on their way
+    // The backup runs in a separate process, like the provider, and is killed during the transfer.
     const script = `import { Connections } from ${JSON.stringify(join(import.meta.dirname, "../../providers/remote/ssh/connections.ts"))};
       import { takeArchive } from ${JSON.stringify(join(import.meta.dirname, "../../providers/backup/apply-archive.ts"))};
       const real = new Connections(${JSON.stringify(sshd.settings())}).host({ name: "${name}", address: "127.0.0.1" });
@@ -359,7 +356,7 @@ describe("killed with -9 in the middle of the stream", () => {
 });
 
 describe("unfinished files in the same folder", () => {
-  test("of this run stay, on the host and here; those of another run go", async () => {
+  test("are kept if they belong to this run, and deleted if they belong to another run", async () => {
     const unfinished = (run: string): string[] => {
       const stem = `etcd-snapshot-${name}-20261124-${run}`;
       return [
@@ -378,7 +375,7 @@ describe("unfinished files in the same folder", () => {
     for (const path of own) rmSync(path, { recursive: true });
   });
 
-  test("that an earlier try of the same archive left do not hinder it", async () => {
+  test("do not block a retry of the same archive", async () => {
     const stem = `${name}-20261124-again`;
     mkdirSync(join(there, name, `${stem}.work`), { recursive: true, mode: 0o700 });
     mkdirSync(join(here, name), { recursive: true, mode: 0o700 });
@@ -406,7 +403,7 @@ describe("full disks", () => {
   const oc = (run: string, over: Partial<ArchiveOptions>) =>
     order(run, { content: { paths: [noise], noted: [], packages: false }, ...over });
 
-  test("of the host: asked first, and told with numbers", { skip }, async () => {
+  test("the host's free space is checked first, and the error gives the sizes", { skip }, async () => {
     const directory = join(root, "small-there");
     small(directory, 9);
     try {
@@ -414,7 +411,7 @@ describe("full disks", () => {
         takeArchive(host, oc("full-there", { directory })),
         /KiB free, twice the need of \d+ KiB is wanted/,
       );
-      // somebody else fills it meanwhile
+      // Another process fills the disk after the check.
       const hurried = meddled({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
       execFileSync("sh", ["-c", `head -c 7000000 /dev/zero >${directory}/other`]);
       await assert.rejects(
@@ -429,7 +426,7 @@ describe("full disks", () => {
   });
 
   test(
-    "of this machine: refused before a byte is copied, and cut off before the reserve is touched",
+    "a full local disk is refused before copying starts, and the copy stops before it uses the reserve",
     { skip },
     async () => {
       const archive = join(root, "small-here");
@@ -443,7 +440,7 @@ describe("full disks", () => {
         unmount(archive);
         small(archive, 150);
         appendFileSync(join(noise, "file"), randomBytes(32_000_000));
-        // there is room at first; then somebody else takes it
+        // There is enough space at first, and then another process uses it up.
         const meanwhile = meddled({
           stream: (s) => {
             execFileSync("fallocate", ["-l", "70M", join(archive, "other")]);
@@ -479,7 +476,7 @@ describe("the volumes of pods", () => {
     writeFileSync(join(volume, "../emptyDir"), "cache");
     execFileSync("mkfifo", [join(volume, "pipe")]);
     writeFileSync(join(config, "config.json"), "{}");
-    // /var/lib/origin is often a link to a larger disk
+    // /var/lib/origin is often a link to a larger disk.
     symlinkSync(data, join(root, "origin-link"));
     const said: string[] = [];
     const content = { paths: [join(root, "origin-link")], noted: [], packages: false };
@@ -501,7 +498,7 @@ describe("encrypted copies", () => {
     return { secret, open };
   };
 
-  test("the copy here is an age file that only the key opens; what it holds is what the host has", async () => {
+  test("the local copy is an age file that needs the key, and decrypts to the same bytes as the host's copy", async () => {
     const { secret, open } = await keys();
     const record = await takeArchive(host, order("sealed", { encryption: await readEncryption(open) }));
     assert.match(record.archive, /\.tar\.gz\.age$/);
@@ -520,7 +517,7 @@ describe("encrypted copies", () => {
     assert.equal(await archiveState(record), "altered");
   });
 
-  test("whether it holds a file is known without the key, as long as it is whole", async () => {
+  test("the files in an intact archive can be listed without the key", async () => {
     const { open } = await keys();
     const machine = readFileSync("/etc/machine-id", "utf8").trim();
     const hashes = Object.entries({ hard: "s\n", "real/s": "s\n", größe: "s\n", noise: "never there" }).map(
@@ -536,7 +533,7 @@ describe("encrypted copies", () => {
     }
   });
 
-  test("a key file that is none, a secret one, several, or not there: a sentence", async () => {
+  test("a key file that is invalid, secret, missing or has several keys gives a clear error", async () => {
     const { secret, open } = await keys();
     await assert.rejects(readEncryption(join(root, "nowhere")), /backup\.encrypt: .*nowhere cannot be read/);
     await assert.rejects(readEncryption(secret), /holds a secret key; name a file with the public one alone/);

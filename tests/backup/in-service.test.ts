@@ -1,4 +1,4 @@
-/** Whom the command `backup` leaves out, and what `backup.drill` adds to a plan. */
+/** Tests which hosts the `backup` command skips, and what `backup.drill` adds to a plan. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostsInService } from "../../providers/backup/in-service.ts";
@@ -10,7 +10,7 @@ import { changeWithout, healthyWorld, master, unreachable, withEtcd, withMaster 
 
 const inService = (world: World) => hostsInService(world, changeWithout(4, []));
 
-test("a silent master and a retired one are named, and all others are planned", () => {
+test("reports an unreachable master and a retired master, and plans backups for all others", () => {
   const retired = withMaster(healthyWorld(4), master(2), { pods: [], listeners: [], etcd: undefined });
   const world = unreachable(retired, master(0));
   const { change, missed } = inService(world);
@@ -23,7 +23,7 @@ test("a silent master and a retired one are named, and all others are planned", 
   assert.deepEqual(inService(healthyWorld(4)).missed, []);
 });
 
-test("members of two clusters are refused", () => {
+test("refuses etcd members that belong to two different clusters", () => {
   const world = healthyWorld(4);
   const status = ifReachable(world.hosts[master(3)])?.etcd?.status ?? assert.fail();
   assert.throws(
@@ -32,7 +32,7 @@ test("members of two clusters are refused", () => {
   );
 });
 
-test("the drill follows the snapshot, boots a master that stays, and waits for the leaving one's archive too", () => {
+test("the drill runs after the snapshot, boots a remaining master, and waits for the leaving master's archive too", () => {
   const [world, change] = [healthyWorld(4, [master(0)]), changeWithout(4, [0])];
   assert.equal(planSnapshot(world, change).at(-1)?.do, "snapshot");
   const { settings } = change;

@@ -1,4 +1,4 @@
-/** Nights of backups in real folders. The hosts' scripts run in this machine's shell. */
+/** Simulates nightly backups in real folders. The hosts' scripts run in the local shell. */
 import assert from "node:assert/strict";
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,9 +22,9 @@ const top = mkdtempSync(join(tmpdir(), "retention-"));
 after(() => rmSync(top, { recursive: true }));
 
 interface Night {
-  /** Hosts that answer. */
+  /** The hosts that are reachable. */
   readonly hosts?: readonly string[];
-  /** The member that gives the snapshot; by default the first host. */
+  /** The member that takes the snapshot. The default is the first host. */
   readonly member?: string;
   readonly missing?: BackupKind | undefined;
   /** The result of a drill, if there is one. */
@@ -45,7 +45,7 @@ class BackupSite {
   readonly directory = mkdtempSync(join(top, "it's there-"));
   readonly files: TakenFile[] = [];
   readonly warnings: string[] = [];
-  /** Hosts that stop answering once their backups are taken. */
+  /** Hosts that become unreachable once their backups are taken. */
   readonly broken = new Set<string>();
   clusterId = "c1";
   keep: number;
@@ -89,7 +89,7 @@ class BackupSite {
     return this.files.find(isIt) ?? assert.fail(`no ${kind} of ${host} on day ${day}`);
   }
 
-  /** The days of the files that are left of a kind, on this machine and on the hosts. */
+  /** Returns the days for which backups of a kind still exist, locally and on the hosts. */
   days(kind: BackupKind, host?: string): { here: number[]; there: number[] } {
     const some = this.files.filter((file) => file.kind === kind && (host ?? file.host) === file.host);
     const dayOf = ({ set }: TakenFile): number => 1 + (timeOfSet(set) - timeOfSet(setOfDay(1))) / 86_400_000;
@@ -100,7 +100,7 @@ class BackupSite {
 
 const onBothSides = (...days: number[]) => ({ here: days, there: days });
 
-test("both resources prune last, once their other steps and the drill have ended", () => {
+test("both resources prune last, after their other steps and the drill have finished", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const settings = { ...change.settings, backup: { ...change.settings.backup, drill: true } };
   const stages = [masterBackup, etcdSnapshot].map(({ plan }) =>
@@ -112,7 +112,7 @@ test("both resources prune last, once their other steps and the drill have ended
   ]);
 });
 
-test("good nights leave `keep` sets, and remove the manifests with the archives", async () => {
+test("successful backups keep `keep` sets, and delete old manifests along with their archives", async () => {
   const site = new BackupSite(2);
   await site.nights([1, 2, 3, 4]);
   for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
@@ -121,7 +121,7 @@ test("good nights leave `keep` sets, and remove the manifests with the archives"
   assert.deepEqual(site.warnings, []);
 });
 
-test("nights without a snapshot remove nothing, and their files do not push complete sets out later", async () => {
+test("runs without a snapshot delete nothing, and their files do not cause complete sets to expire later", async () => {
   const site = new BackupSite(2);
   await site.nights([1, 2]);
   await site.nights([3, 4, 5], { missing: "etcd-snapshot" });
@@ -132,7 +132,7 @@ test("nights without a snapshot remove nothing, and their files do not push comp
   for (const kind of ["master", "etcd-v2"] as const) assert.deepEqual(site.days(kind, "m0"), onBothSides(6, 7));
 });
 
-test("with `backup.drill`, a set that does not boot removes nothing", async () => {
+test("with `backup.drill`, nothing is deleted if the new set does not boot", async () => {
   const site = new BackupSite(1, true);
   await site.nights([1], { boots: true });
   await site.nights([2], { boots: false });
@@ -142,7 +142,7 @@ test("with `backup.drill`, a set that does not boot removes nothing", async () =
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(4));
 });
 
-test("the last set that booted stays whole, however many sets fail their drills", async () => {
+test("the last set that booted is kept in full, no matter how many later drills fail", async () => {
   const site = new BackupSite(1);
   await site.nights([1], { boots: true });
   await site.nights([2, 3, 4], { boots: false });
@@ -161,14 +161,14 @@ test("while it is unknown which set booted last, nothing is removed", async () =
   assert.deepEqual(site.days("master", "m0"), onBothSides(3));
 });
 
-test("sets that are dated in the future are reported, and neither count nor go", async () => {
+test("sets dated in the future are reported, and are neither counted nor deleted", async () => {
   const site = new BackupSite(2);
   await site.nights([400, 401, 1, 2, 3]);
   assert.deepEqual(site.days("master", "m0"), onBothSides(400, 401, 2, 3));
   assert.match(site.warnings.at(-1) ?? "", new RegExp(`dated in the future: ${setOfDay(401)}, ${setOfDay(400)}\\.`));
 });
 
-test("a damaged archive does not count, even if it has its size", async () => {
+test("a damaged archive does not count, even if its size is correct", async () => {
   const site = new BackupSite(2);
   await site.nights([1, 2]);
   damageFile(site.file("master", "m0", 2).archive);
@@ -179,7 +179,7 @@ test("a damaged archive does not count, even if it has its size", async () => {
   assert.deepEqual(site.days("master", "m0"), onBothSides(3, 4));
 });
 
-test("a copy that was cut short on its host does not count there", async () => {
+test("a truncated copy on a host does not count as a backup on that host", async () => {
   const site = new BackupSite(3);
   await site.nights([1]);
   await site.nights([2, 3], { missing: "etcd-snapshot" });
@@ -192,7 +192,7 @@ test("a copy that was cut short on its host does not count there", async () => {
   assert.deepEqual(site.days("master", "m0"), { here: [1, 5, 6, 7], there: [1, 4, 5, 6, 7] });
 });
 
-test("a silent host keeps its archives; snapshots count per set, whichever member gave them", async () => {
+test("an unreachable host keeps its archives, and snapshots count per set regardless of the member", async () => {
   const site = new BackupSite(3);
   await site.nights([1, 2, 3], { member: "m1" });
   site.keep = 2;
@@ -214,7 +214,7 @@ test("another cluster's sets in the same folder are reported and left alone", as
   assert.match(site.warnings.join(), new RegExp(`also has sets of another cluster: ${setOfDay(1)}\\.`));
 });
 
-test("old snapshots still go after all hosts were replaced, and after a restore gave etcd another id", async () => {
+test("old snapshots still expire after all hosts were replaced, and after a restore changed etcd's cluster id", async () => {
   const site = new BackupSite(1);
   await site.nights([1]);
   await site.nights([2], { hosts: ["m2"] });
@@ -223,7 +223,7 @@ test("old snapshots still go after all hosts were replaced, and after a restore 
   assert.deepEqual([site.days("etcd-snapshot").here, site.days("master", "m0").here, site.warnings], [[3], [1], []]);
 });
 
-test("a host that fails meanwhile is reported, and the others are pruned", async () => {
+test("a host that fails during pruning is reported, and the others are pruned", async () => {
   const site = new BackupSite(1);
   site.broken.add("m0");
   await site.nights([1, 2], { member: "m1" });
@@ -232,7 +232,7 @@ test("a host that fails meanwhile is reported, and the others are pruned", async
   assert.match(site.warnings.join(), /Old backups on m0 were not removed: no connection/);
 });
 
-test("the hosts are pruned when the copies on this machine are moved elsewhere every day", async () => {
+test("the hosts are pruned even if the local copies are moved elsewhere every day", async () => {
   const site = new BackupSite(2);
   for (const day of [1, 2, 3, 4]) {
     rmSync(site.archive, { recursive: true });
@@ -264,13 +264,13 @@ const anyNight = fc.record({
   hosts: fc.constantFrom<string[]>(["m0", "m1"], ["m1", "m0"], ["m0"], ["m1"]),
   missing: rarely<BackupKind>("etcd-snapshot", "master", "etcd-config"),
   boots: fc.constantFrom(true, true, false, undefined),
-  /** Days by which the clock is wrong. */
+  /** The number of days by which the clock is wrong. */
   clockError: rarely(-500, -2, 2, 500),
-  /** Which of the newest files rots before the night. */
+  /** Selects one of the newest files to corrupt before the backup. */
   rots: rarely(1, 2, 3, 4, 5, 6, 9),
 });
 
-test("random nights with failures, damage and wrong clocks never cost the last restorable set", async () => {
+test("random sequences of failures, damage and wrong clocks never delete the last restorable set", async () => {
   const nights = fc.array(anyNight, { minLength: 6, maxLength: 14 });
   let removals = 0;
   const property = fc.asyncProperty(fc.integer({ min: 1, max: 3 }), fc.boolean(), nights, async (keep, drill, all) => {
@@ -304,7 +304,7 @@ test("random nights with failures, damage and wrong clocks never cost the last r
         assert.ok(newer.length >= keep, `${basename(at)} has only ${newer.length} newer verified files`);
       }
     }
-    // Once all is well again, nothing piles up.
+    // Once the failures stop, old backups do not accumulate.
     const good = Array.from({ length: keep }, (_, n) => 600 + n);
     await site.nights(good, { boots: true });
     for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
@@ -314,7 +314,7 @@ test("random nights with failures, damage and wrong clocks never cost the last r
   assert.ok(removals > samples(100), `only ${removals} files were removed`);
 });
 
-/** The oldest first. */
+/** Returns the sets oldest first. */
 function restorableSets(files: readonly TakenFile[]): string[] {
   return [...new Set(files.map(({ set }) => set))].sort().filter((name) => {
     const own = files.filter(({ set }) => set === name);

@@ -1,4 +1,4 @@
-/** Sets of backups in a real folder: which one is booted, and which one stands for a lost file. */
+/** Tests backup sets in a real folder: which set is booted, and which backup replaces a lost file. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -29,7 +29,7 @@ const chosen = async (named?: string) => {
   return [set.name, ...passedOver];
 };
 
-test("the newest complete set is taken, and a newer one that is not is told", async () => {
+test("chooses the newest complete set, and reports a newer incomplete one", async () => {
   await assert.rejects(chosen(), /there is no complete set of backups in here: take one with/);
   const [first] = [...takeWhole(1), ...takeWhole(2)];
   writeFileSync(`${taken("master", "m0", 3).archive.replace("m0-", "etcd-config-m0-")}.part`, "");
@@ -47,7 +47,7 @@ test("the newest complete set is taken, and a newer one that is not is told", as
   await assert.rejects(chosen(""), /no complete set ""/);
 });
 
-test("a set that is dated in the future is taken only if there is no other", async () => {
+test("chooses a set dated in the future only if there is no other", async () => {
   takeWhole(400);
   assert.deepEqual(await chosen(), [setOfDay(400)]);
   takeWhole(2);
@@ -59,7 +59,7 @@ async function drill(say: () => void = () => undefined) {
   return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, say, warn })).report;
 }
 
-test("a set that is removed during its drill was not tried", async () => {
+test('reports "not tried" if the set is deleted during its drill', async () => {
   const files = takeWhole(1);
   const { result, cause = "" } = await drill(() => files.forEach(({ archive }) => rmSync(archive)));
   assert.equal(result, "not tried");
@@ -67,7 +67,7 @@ test("a set that is removed during its drill was not tried", async () => {
   assert.deepEqual(Object.keys(await lastDrillsIn(folder)), ["notTried"]);
 });
 
-test("a size in a manifest that is one byte off is damage, for a stored file and for its plain content", async () => {
+test("treats a size that is one byte off as damage, both for the stored file and for its decrypted content", async () => {
   const { archive, bytes } = taken("master", "m0", 1);
   const [listed = assert.fail()] = await storedBackups(folder);
   const proved = await proveBackup(listed);
@@ -81,7 +81,7 @@ test("a size in a manifest that is one byte off is damage, for a stored file and
   await assert.rejects(proveBackup(listed), new RegExp(`it has ${bytes} bytes, and its manifest says ${bytes + 1}`));
 });
 
-test("of two drills that end together, both results are kept; a damaged file is reported until a drill passes", async () => {
+test("keeps both results of two simultaneous drills, and reports a damaged results file until a drill passes", async () => {
   const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), says: "" };
   const [passed, failed] = [
     { ...summary, result: "passed" },
@@ -96,7 +96,7 @@ test("of two drills that end together, both results are kept; a damaged file is 
   assert.deepEqual(await lastDrillsIn(folder), { passed });
 });
 
-test("a file without its manifest, and one that is no archive, fail the drill before any program is needed", async () => {
+test("a missing manifest or an invalid archive fails the drill before any program is needed", async () => {
   const [master] = takeWhole(1);
   assert.match(
     (await drill()).cause ?? "",
@@ -110,7 +110,7 @@ test("a file without its manifest, and one that is no archive, fail the drill be
 
 const { probes } = sshDriver;
 
-test("a later verified archive of the same host stands for a lost one, and nothing else does", async () => {
+test("only a later, verified archive of the same host can replace a lost archive", async () => {
   taken("master", "m0", 1);
   const outputs = { backups: { m0: taken("master", "m0", 2) } };
   const [later, altered] = [taken("master", "m0", 3), taken("master", "m0", 4)];
@@ -127,14 +127,14 @@ test("a later verified archive of the same host stands for a lost one, and nothi
   );
 });
 
-test("a later snapshot of any member stands for a lost one", async () => {
+test("a later snapshot from any member can replace a lost snapshot", async () => {
   const outputs = { snapshot: { ...taken("etcd-snapshot", "m0", 1), v2: null }, configs: {} };
   const later = taken("etcd-snapshot", "m1", 2);
   rmSync(outputs.snapshot.archive);
   assert.deepEqual(await etcdSnapshot.superseded(outputs, probes), { snapshot: later, configs: {} });
 });
 
-test("a master's backup is as old as the newest complete set with a verified archive of it", async () => {
+test("a master's last backup is the newest complete set that has a verified archive of that master", async () => {
   const ages = () => lastCompleteBackups(folder, ["m0", "m1", "m2", "m3"], now);
   const rename = ({ archive }: { archive: string }, ending: string): void => {
     for (const tail of ["", ".json"]) renameSync(archive + tail, archive.replace(/\.tar\.gz$/, ending) + tail);

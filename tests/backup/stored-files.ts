@@ -1,22 +1,22 @@
-/** Small files in the place of backups, with the names and manifests that a run gives them. */
+/** Creates small fake backups, with the same names and manifests that a real run gives them. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type BackupKind, backupPlace } from "../../providers/formats/backup-names.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 
-/** The name of a set that was taken at 02:15 on that day of January 2026; later days run on into the next months. */
+/** Returns the name of a set taken at 02:15 on that day of January 2026. Days beyond 31 fall in later months. */
 export const setOfDay = (day: number, id = "abcdef"): string =>
   `${new Date(Date.UTC(2026, 0, day)).toISOString().slice(0, 10).replaceAll("-", "")}-021500-${id}`;
 
 export interface StoredWhere {
   readonly archive: string;
-  /** Stands for the hosts' backup directory. Without it there is no copy on the host. */
+  /** A folder that acts as the hosts' backup directory. If omitted, no copy on the host is created. */
   readonly directory?: string;
-  /** etcd's, for the manifest of a snapshot. */
+  /** The etcd cluster id, for the manifest of a snapshot. */
   readonly clusterId?: string;
 }
 
-/** @returns its record, as a state has it */
+/** @returns the backup's record, as the stack's state stores it */
 export function storeBackup(
   { archive: all, directory, clusterId }: StoredWhere,
   kind: BackupKind,

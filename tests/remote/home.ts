@@ -1,4 +1,4 @@
-/** A throw-away home for each test, which is its working folder too. */
+/** Gives each test a temporary home directory, which is also its working directory. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
@@ -7,7 +7,7 @@ import { afterEach, beforeEach } from "node:test";
 
 let made: string | undefined;
 
-/** It has an empty ssh configuration, an empty ansible.cfg and no agent, so that this machine's own do not count. */
+/** Uses an empty ssh configuration, an empty ansible.cfg and no agent, so that the real ones have no effect. */
 export function useEmptyHome(): void {
   const [home, folder] = [homedir(), process.cwd()];
   beforeEach(() => {
@@ -27,7 +27,7 @@ export function useEmptyHome(): void {
 export const putInHome = (files: Readonly<Record<string, string | Buffer>>): void =>
   putFilesIn(made ?? assert.fail("there is no throw-away home"), files);
 
-/** Only their owner may read them. */
+/** The files are readable only by their owner. */
 export function putFilesIn(folder: string, files: Readonly<Record<string, string | Buffer>>): void {
   for (const [name, content] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });

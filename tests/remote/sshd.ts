@@ -1,4 +1,4 @@
-/** A throw-away sshd of the real kind on 127.0.0.1. Ends with the test; only the keys are kept, and used again. */
+/** Starts a real, temporary sshd on 127.0.0.1. It stops with the test, and only its keys are kept for reuse. */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, userInfo } from "node:os";
@@ -7,7 +7,7 @@ import { freePort } from "../../lab/ports.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
 import { cacheFolder } from "../../tools/needs.ts";
 
-/** Whoever runs the tests; logs in with `clientKey`. */
+/** The user who runs the tests, and who logs in with `clientKey`. */
 export const testUser = userInfo().username;
 
 export interface Sshd {
@@ -15,22 +15,21 @@ export interface Sshd {
   readonly folder: string;
   /** Path of the client's private key. */
   readonly clientKey: string;
-  /** Public host key (`ssh-ed25519 AAAA…`) of a type. */
+  /** Returns the public host key (`ssh-ed25519 AAAA…`) of the given type. */
   hostKey(type: "ed25519" | "rsa" | "ecdsa"): string;
-  /** Writes known_hosts from lines; gives its path. */
+  /** Writes a known_hosts file with these lines, and returns its path. */
   knownHosts(...lines: string[]): string;
-  /** Settings that work; `over` changes some. */
+  /** Returns working SSH settings, with any overrides applied. */
   settings(over?: Partial<SshSettings>): SshSettings;
-  /** Kills every connection, as a crash does; new ones are still served. */
+  /** Kills every connection, as a crash would. New connections are still accepted. */
   cutConnections(): void;
   stop(): Promise<void>;
 }
 
 /**
- * Starts one.
- * @param options lines of sshd_config
- * @param shared whose client key logs in here too; the host keys are others than its own
- * @param first shell that is run before, in a mount namespace of its own: what it mounts is seen by that sshd only
+ * @param options extra lines for sshd_config
+ * @param shared another sshd whose client key is accepted here too. The host keys are different.
+ * @param first shell code that runs first, in a separate mount namespace, so that only this sshd sees its mounts
  */
 export async function startSshd(options: readonly string[] = [], shared?: Sshd, first?: string): Promise<Sshd> {
   mkdirSync("/run/sshd", { recursive: true });
@@ -79,23 +78,17 @@ export async function startSshd(options: readonly string[] = [], shared?: Sshd, 
   };
 }
 
-/** A master with a /run/lock of its own. */
+/** Starts an sshd that acts as a master, with its own /run/lock. */
 export const startMaster = (shared?: Sshd, options: readonly string[] = []): Promise<Sshd> =>
   startSshd(options, shared, "mount -t tmpfs -o size=1m,mode=755 none /run/lock");
 
-/**
- * `ssh-keygen` of a key; of small RSA size, and with a passphrase that is quickly tried, where speed matters more than
- * strength.
- */
+/** Generates a key with `ssh-keygen`. For speed, RSA keys are small and passphrases are cheap to check. */
 export function keygen(path: string, type: string, passphrase = ""): void {
   const size = type === "rsa" ? ["-b", "2048"] : [];
   execFileSync("ssh-keygen", ["-q", "-t", type, ...size, "-a", "1", "-N", passphrase, "-f", path]);
 }
 
-/**
- * A folder with a client's key and host keys, made once a machine: they open nothing but sshds that live as long as a
- * test.
- */
+/** Returns a cached folder of client and host keys. Reusing them is safe, as only the tests' sshds accept them. */
 function madeKeys(set: "first" | "other"): string {
   const all = join(cacheFolder(), "test-keys");
   const folder = join(all, set);
@@ -108,7 +101,7 @@ function madeKeys(set: "first" | "other"): string {
     renameSync(making, folder);
   } catch (error) {
     rmSync(making, { recursive: true });
-    // another test was quicker
+    // Another test created the folder first.
     if (!existsSync(folder)) throw error;
   }
   return folder;
@@ -120,7 +113,7 @@ function publicKey(path: string): string {
 
 function config(port: number, at: (name: string) => string, authorized: string, options: readonly string[]): string {
   const hostKeys = ["ed25519", "rsa", "ecdsa"].map((type) => `HostKey ${at(`host_${type}`)}`);
-  // the rc file of whoever runs the tests may do a lot with every command; SetEnv counts once
+  // Avoid the real user's rc file, which could slow down every command. sshd uses only the first SetEnv line.
   const home = `HOME=${at("rc-less")}`;
   const set = options.find((line) => line.startsWith("SetEnv ")) ?? "SetEnv";
   return [
@@ -140,7 +133,7 @@ function config(port: number, at: (name: string) => string, authorized: string, 
   ].join("\n");
 }
 
-/** Starts it on a free port; on another one when somebody took that meanwhile. */
+/** Starts sshd on a free port, and retries on another port if that one was taken in the meantime. */
 async function listening(start: (port: number) => ChildProcess): Promise<{ port: number; child: ChildProcess }> {
   for (;;) {
     const port = await freePort();
@@ -158,14 +151,14 @@ async function listening(start: (port: number) => ChildProcess): Promise<{ port:
   }
 }
 
-/** The children of that sshd, which are its connections: by the parent's id, never by name. */
+/** Kills this sshd's child processes, which are its connections. They are found by parent PID, never by name. */
 function killChildren(parent: number): void {
-  // ps says 1 when there are none.
+  // ps exits with 1 if there are no children.
   const { stdout } = spawnSync("ps", ["-o", "pid=", "--ppid", String(parent)], { encoding: "utf8" });
   for (const pid of stdout.split(/\s+/).filter((p) => p !== ""))
     try {
       process.kill(Number(pid), "SIGKILL");
     } catch {
-      // it has ended in the meantime
+      // The process has already exited.
     }
 }

@@ -1,12 +1,12 @@
-/** Waiting for what has happened, never for a time: a busy machine is no fault of what is tested. */
+/** Helpers that wait for a condition instead of a fixed time, so that tests do not fail on a busy machine. */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 
-/** Milliseconds after which nobody believes any more that it will happen. */
+/** The maximum time to wait for a condition, in milliseconds. */
 const patience = 300_000;
 
-/** Resolves when it is so. @throws when it has not come in five minutes */
+/** Resolves once the condition is true. @throws if it is still false after five minutes */
 export async function waitUntil(isSo: () => unknown): Promise<void> {
   const begun = performance.now();
   while (!(await isSo())) {
@@ -15,10 +15,9 @@ export async function waitUntil(isSo: () => unknown): Promise<void> {
   }
 }
 
-/** Resolves when the file is there. */
 export const waitForFile = (path: string): Promise<void> => waitUntil(() => existsSync(path));
 
-/** Seconds in which a command surely says its first word here, as busy as the machine is now. */
+/** Returns a timeout in seconds that is just long enough for a command to start printing, at the current load. */
 export async function shortDeadline(host: RemoteHost): Promise<number> {
   const asked = { what: "seeing how busy this machine is", deadline: 60 };
   const times = [await host.run("true", asked), await host.run("true", asked)].map(({ took }) => took);

@@ -1,4 +1,4 @@
-/** Ready programs of conda-forge, with the real program that installs them, where there is one. */
+/** Installs prebuilt programs from conda-forge with a real conda tool, if this machine has one. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -27,7 +27,7 @@ const tool = condaTool();
 const answers =
   tool !== undefined &&
   spawnSync(tool, ["search", "--override-channels", "--channel", "conda-forge", tini.name]).status === 0;
-/** The tool's own list, of every user's environments. */
+/** Reads conda's own list of environments. */
 const environments = (): string => {
   const list = join(homedir(), ".conda/environments.txt");
   return existsSync(list) ? readFileSync(list, "utf8") : "";
@@ -35,10 +35,10 @@ const environments = (): string => {
 const foldersLeft = () => readdirSync(join(folder, "cache/openshift-masters/src"));
 
 suite(
-  "fromConda",
+  "installFromConda",
   { skip: answers ? false : "there is no micromamba, mamba or conda that reaches conda-forge" },
   () => {
-    test("keeps the programs that are wanted, and nothing else on the machine", async () => {
+    test("keeps the requested programs, and leaves nothing else on the machine", async () => {
       const target = join(folder, "tini-0.19.0");
       await installFromConda([tini], target, tool ?? "");
       assert.deepEqual(readdirSync(target), ["tini"]);
@@ -46,7 +46,7 @@ suite(
       assert.ok(!environments().includes(folder));
     });
 
-    test("a package that is not the pinned one is refused, and leaves nothing", async () => {
+    test("refuses a package that does not match its pinned hash, and leaves no files", async () => {
       const target = join(folder, "other");
       for (const [other, message] of [
         [{ sha256: "00" }, `tini 0.19.0 of conda-forge is not the pinned one: sha256 ${tini.sha256}, not 00`],
@@ -63,7 +63,7 @@ suite(
   },
 );
 
-test("the first of micromamba, mamba and conda on PATH is taken", () => {
+test("prefers micromamba, then mamba, then conda on PATH", () => {
   const [first, other] = [join(folder, "one"), join(folder, "other-bin")];
   for (const bin of [first, other]) mkdirSync(bin);
   writeFileSync(join(first, "conda"), "");

@@ -1,4 +1,4 @@
-/** Official releases, from a server of this test: a good one, and every way in which a network is bad. */
+/** Downloads releases from a local test server, both successfully and with various network failures. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -55,7 +55,7 @@ const release = () => ({
   sha512: createHash("sha512").update(archive).digest("hex"),
   files,
 });
-/** No test but those of a limit may meet one, however busy the machine. */
+/** These limits are so high that even a busy machine does not reach them. */
 const patient: NetworkLimits = { answer: 300, window: 300, bytes: 1 };
 
 const leavesNothing = async (limits: NetworkLimits, message: RegExp, change = {}) => {
@@ -64,7 +64,7 @@ const leavesNothing = async (limits: NetworkLimits, message: RegExp, change = {}
   assert.deepEqual(readdirSync(join(cache, "src")), []);
 };
 
-test("a good archive: the wanted files are there, whole and to be run, and nothing else", async () => {
+test("extracts only the requested files, complete and executable", async () => {
   answer = (_, response) => response.end(archive);
   await downloadRelease(release(), target, patient);
   assert.deepEqual(readdirSync(target).sort(), ["kubectl", "kubelet"]);
@@ -73,7 +73,7 @@ test("a good archive: the wanted files are there, whole and to be run, and nothi
   assert.deepEqual(readdirSync(join(cache, "src")), []);
 });
 
-test("it is fetched once, also when two ask for it", async () => {
+test("downloads only once, even for two concurrent calls", async () => {
   let asked = 0;
   answer = (_, response) => {
     asked += 1;
@@ -83,24 +83,24 @@ test("it is fetched once, also when two ask for it", async () => {
   assert.equal(asked, 1);
 });
 
-test("a release that lies elsewhere is followed there", async () => {
+test("follows a redirect", async () => {
   answer = ({ url }, response) =>
     url === "/elsewhere" ? response.end(archive) : response.writeHead(302, { location: "/elsewhere" }).end();
   await downloadRelease(release(), target, patient);
   assert.deepEqual(readdirSync(target).sort(), ["kubectl", "kubelet"]);
 });
 
-test("one with another hash is not unpacked", async () => {
+test("does not unpack an archive with the wrong hash", async () => {
   answer = (_, response) => response.end(Buffer.concat([archive, Buffer.from("x")]));
   await leavesNothing(patient, /is not what its release notes say: sha512 [0-9a-f]{128}, not [0-9a-f]{128}$/);
 });
 
-test("one that lacks a file is refused", async () => {
+test("refuses an archive that lacks a requested file", async () => {
   answer = (_, response) => response.end(archive);
   await leavesNothing(patient, /^unpacking http.* failed with exit 2/, { files: [...files, "kubernetes/none"] });
 });
 
-test("half an answer", async () => {
+test("fails on a truncated response", async () => {
   answer = (_, response) => {
     response.writeHead(200, { "content-length": archive.length });
     response.write(archive.subarray(0, archive.length / 2), () => response.destroy());
@@ -108,23 +108,23 @@ test("half an answer", async () => {
   await leavesNothing(patient, /cannot be downloaded: /);
 });
 
-test("an error of the server's", async () => {
+test("fails on an HTTP error", async () => {
   answer = (_, response) => response.writeHead(503).end("not now");
   await leavesNothing(patient, /answered HTTP 503$/);
 });
 
-test("no server at all", async () => {
+test("fails if the server is unreachable", async () => {
   const { port, free } = await deafPort();
   await leavesNothing(patient, /cannot be downloaded: .*ECONNREFUSED/, { url: `http://127.0.0.1:${port}/` });
   free();
 });
 
-test("no answer: given up after the first limit", async () => {
+test("aborts if the response does not start in time", async () => {
   answer = () => undefined;
   await leavesNothing({ ...patient, answer: 0.2 }, /^127\.0\.0\.1:\d+ did not answer within 0\.2 s$/);
 });
 
-test("an answer that trickles: given up after the second", async () => {
+test("aborts if the response is too slow", async () => {
   answer = (_, response) => {
     const drop = setInterval(() => response.write("x"), 20);
     response.on("close", () => clearInterval(drop));
@@ -132,7 +132,7 @@ test("an answer that trickles: given up after the second", async () => {
   await leavesNothing({ answer: 300, window: 0.3, bytes: 2 ** 20 }, /sent \d+ bytes in 0\.3 s, which is too slow$/);
 });
 
-test("it ends when something beside it fails", async () => {
+test("stops when a parallel task fails", async () => {
   let asked = (): void => undefined;
   const begun = new Promise<void>((resolve) => (asked = resolve));
   answer = () => asked();
@@ -147,7 +147,7 @@ test("it ends when something beside it fails", async () => {
   assert.deepEqual(readdirSync(join(cache, "src")), []);
 });
 
-test("a server in reach, and one that is not", async () => {
+test("distinguishes a reachable server from an unreachable one", async () => {
   answer = (_, response) => response.writeHead(404).end();
   await requireAnswer(release().url, patient);
   answer = () => undefined;

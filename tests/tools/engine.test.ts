@@ -21,7 +21,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** A folder of scripts, each printing what it is given. */
+/** Creates a folder of fake programs, each of which prints its given text. */
 function programs(name: string, printed: Record<string, string>): string {
   const bin = join(folder, name);
   mkdirSync(bin, { recursive: true });
@@ -36,7 +36,7 @@ const noNetwork = (): Promise<string> => Promise.reject(new Failed("no network")
 const elsewhere = { download: () => Promise.resolve("/downloaded"), build: never };
 
 suite("pulumi on PATH", () => {
-  test("is used when its version will do and the language host is beside it", async () => {
+  test("is used if its version is supported and the language host is next to it", async () => {
     const bin = programs("bin", whole("v3.231.0"));
     const engine = await findEngine({ path: `/nowhere${delimiter}${bin}`, download: never, build: never });
     assert.deepEqual([engine.origin, engine.version, engine.bin], ["path", "3.231.0", bin]);
@@ -50,25 +50,25 @@ suite("pulumi on PATH", () => {
   });
 
   for (const version of ["v3.230.9", "v2.25.0", "v4.0.0", "v4.0.0-alpha.1", "", "garbage"])
-    test(`is passed over when it prints ${JSON.stringify(version)} as its version`, async () => {
+    test(`is skipped if it prints ${JSON.stringify(version)} as its version`, async () => {
       const path = programs("bin", whole(version));
       assert.equal((await findEngine({ path, ...elsewhere })).origin, "download");
     });
 
-  test("stands behind the engine that is used in its place, when it is too old", async () => {
+  test("comes after the cached engine on PATH if it is too old", async () => {
     const path = programs("bin", whole("v3.200.0"));
     const kept = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
     const { bin, env } = await findEngine({ path, download: never, build: never });
     assert.deepEqual([bin, env["PATH"]?.split(delimiter)[0]], [kept, kept]);
   });
 
-  test("is passed over when the language host is missing", async () => {
+  test("is skipped if the language host is missing", async () => {
     const path = programs("bin", { pulumi: "v3.231.0" });
     assert.equal((await findEngine({ path, ...elsewhere })).origin, "download");
   });
 });
 
-test("Node's options for the engine keep the user's, and preload what puts closures off, once", async (context) => {
+test("the engine's NODE_OPTIONS keep the user's options, and add the preload script once", async (context) => {
   const path = programs("bin", whole("v3.231.0"));
   async function optionsAfter(NODE_OPTIONS: string): Promise<string> {
     context.mock.property(process, "env", { ...process.env, NODE_OPTIONS });
@@ -82,24 +82,24 @@ test("Node's options for the engine keep the user's, and preload what puts closu
   assert.equal(await optionsAfter(`--no-warnings ${preload}`), `--no-warnings ${preload}`);
 });
 
-suite("without one on PATH", () => {
-  test("what an earlier run built is used and nothing is downloaded", async () => {
+suite("without pulumi on PATH", () => {
+  test("an engine built by an earlier run is used, and nothing is downloaded", async () => {
     const bin = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
     const engine = await findEngine({ path: "/nowhere", download: never, build: never });
     assert.deepEqual([engine.origin, engine.bin, engine.version], ["build", bin, "3.255.0"]);
   });
 
-  test("a build that lacks a program is no engine", async () => {
+  test("an incomplete build is not used", async () => {
     programs("cache/openshift-masters/pulumi-3.255.0", { "pulumi-language-nodejs": "" });
     assert.equal((await findEngine({ path: "/nowhere", ...elsewhere })).bin, "/downloaded");
   });
 
-  test("it is built when the download fails", async () => {
+  test("the engine is built if the download fails", async () => {
     const engine = await findEngine({ path: "/nowhere", download: noNetwork, build: () => Promise.resolve("/built") });
     assert.deepEqual([engine.origin, engine.bin], ["build", "/built"]);
   });
 
-  test("a machine that can neither download nor build is told so", async () => {
+  test("reports an error if the engine can be neither downloaded nor built", async () => {
     const build = () => Promise.reject(new MissingRequirement("Go is not installed."));
     await assert.rejects(findEngine({ path: "/nowhere", download: noNetwork, build }), {
       name: "Missing",
@@ -107,7 +107,7 @@ suite("without one on PATH", () => {
     });
   });
 
-  test("the installed package promises no build, and tells how to install it by hand", async (context) => {
+  test("the installed package does not offer a build, and explains how to install the engine manually", async (context) => {
     const written = context.mock.method(process.stderr, "write", () => true);
     await assert.rejects(findEngine({ path: "/nowhere", download: noNetwork, build: never, canBuild: false }), {
       name: "Missing",
@@ -118,13 +118,13 @@ suite("without one on PATH", () => {
     assert.doesNotMatch(progress, /build/);
   });
 
-  test("a defect in the download is not mistaken for a missing network", async () => {
+  test("a bug in the download code is not mistaken for a network failure", async () => {
     await assert.rejects(findEngine({ path: "/nowhere", download: never, build: never }), /must not be asked/);
   });
 });
 
 suite("environment", () => {
-  test("puts the engine first, then the Node of this project, then what was there", async () => {
+  test("orders PATH as the engine, this project's Node, and then the previous PATH", async () => {
     const bin = programs("bin", whole("v3.231.0"));
     const { env } = await findEngine({ path: bin, download: never, build: never });
     const [first, second, third, ...rest] = (env["PATH"] ?? "").split(delimiter);
@@ -140,14 +140,14 @@ suite("environment", () => {
     ]);
   });
 
-  test("needs no dynamic provider on PATH for what was built: it is put beside it", async () => {
+  test("copies the dynamic provider next to a built engine, instead of adding it to PATH", async () => {
     const bin = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
     const { env } = await findEngine({ path: "/nowhere", download: never, build: never });
     assert.equal((env["PATH"] ?? "").split(delimiter).length, 3);
     accessSync(join(bin, "pulumi-resource-pulumi-nodejs"), constants.X_OK);
   });
 
-  test("leaves the dynamic provider to an official release, which brings its own", async () => {
+  test("uses the dynamic provider that an official release includes", async () => {
     const bin = programs("bin", { ...whole("v3.231.0"), "pulumi-resource-pulumi-nodejs": "" });
     const { env } = await findEngine({ path: bin, download: never, build: never });
     assert.equal((env["PATH"] ?? "").split(delimiter).length, 3);

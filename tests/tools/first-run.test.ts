@@ -1,4 +1,4 @@
-/** What is said before the first run, and after one that failed. */
+/** Tests the messages that are shown before the first run, and after a failed one. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { suite, test } from "node:test";
@@ -6,8 +6,8 @@ import { Failed } from "../../tools/command.ts";
 import { leastCost, setupAnnouncement, setupParts, withCommandToGoOn } from "../../tools/first-run.ts";
 import { MissingRequirement } from "../../tools/needs.ts";
 
-suite("before", () => {
-  test("all that is missing, with and without downloads", () => {
+suite("before the first run", () => {
+  test("lists everything that is missing, with the cost with and without downloads", () => {
     const all = Object.values(setupParts);
     assert.match(
       setupAnnouncement(all),
@@ -15,7 +15,7 @@ suite("before", () => {
     );
     assert.deepEqual(leastCost(all), { minutes: 5, GiB: 7 });
   });
-  test("what is there already is left out, of the sum too", () => {
+  test("omits parts that already exist from the list and from the total", () => {
     assert.match(setupAnnouncement([setupParts.system]), /: the lab's hosts \([^)]*\); about 2 min and 4 GiB of disk$/);
     assert.match(
       setupAnnouncement([setupParts.engine]),
@@ -33,9 +33,9 @@ suite("after a failure", () => {
     const args = ["--disable-warning=ExperimentalWarning", "--input-type=module", "--eval", program, "--", ...words];
     return spawnSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, ...env } }).stdout;
   };
-  test("the command to go on with is the one that was typed", () => {
+  test("suggests resuming with the command that the user typed", () => {
     const kept = "compiling a failed\nWhat was made until now is kept. To go on: ";
-    // with --eval there is no script between node and the arguments: the first of them stands in its place
+    // With --eval there is no script argument, so the first argument takes its place.
     assert.equal(messageFrom({ npm_lifecycle_event: "demo" }, "script"), `${kept}npm run demo\n`);
     assert.equal(
       messageFrom({ npm_lifecycle_event: "lab" }, "script", "up", "--masters", "5"),
@@ -43,7 +43,7 @@ suite("after a failure", () => {
     );
     assert.equal(messageFrom({ npm_lifecycle_event: undefined }, "lab.ts", "up"), `${kept}node lab.ts up\n`);
   });
-  test("the output stays, and what is no failed command says itself what to do", () => {
+  test("keeps the command's output, adds the hint once, and leaves other errors unchanged", () => {
     const failed = withCommandToGoOn(new Failed("a", "all of the output"));
     assert.ok(failed instanceof Failed && failed.output === "all of the output");
     assert.equal(withCommandToGoOn(failed), failed);

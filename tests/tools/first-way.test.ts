@@ -6,12 +6,12 @@ import { MissingRequirement } from "../../tools/needs.ts";
 
 const fails = (error: Error) => () => Promise.reject<string>(error);
 
-test("ways are tried in turn until one works", async () => {
+test("tries each method in order until one works", async () => {
   const [works, never] = [() => Promise.resolve("it"), fails(new Error("asked in vain"))];
   assert.equal(await firstThatWorks("it", [fails(new Failed("no network")), works, never]), "it");
 });
 
-test("the last failure is thrown, and at once what no other way would mend", async () => {
+test("throws the last failure, and throws immediately an error that no other method would fix", async () => {
   const [first, last, missing] = [
     new Failed("first"),
     new Failed("last"),

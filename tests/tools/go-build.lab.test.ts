@@ -1,4 +1,4 @@
-/** Programs of Go modules, built by the Go of this machine from modules of the standard library alone. */
+/** Builds small Go programs, which need only the standard library, with the local Go compiler. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -23,7 +23,7 @@ after(() => {
 
 const cached = (...names: string[]) => join(folder, "cache/openshift-masters", ...names);
 
-/** A module; each program prints what the linker wrote into its version. */
+/** Creates a Go module whose programs print the version that the linker set. */
 function module(name: string, sources: Record<string, string>): string {
   const path = join(folder, name);
   for (const [file, text] of Object.entries({ "go.mod": `module example.com/${name}\n\ngo 1.25\n`, ...sources })) {
@@ -36,7 +36,7 @@ const prints = (word: string) => `package main\n\nvar version string\n\nfunc mai
 const output = (program: string) => spawnSync(program, { encoding: "utf8" }).stderr;
 
 suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
-  test("builds the package of the folder itself, under the name that is asked for", async () => {
+  test("builds the folder's own package under the requested name", async () => {
     const modules = module("api", { "main.go": prints("api") });
     const bin = await goBuild({ modules, into: "lab-api-1", programs: [{ name: "openshift", package: "." }] });
     assert.equal(bin, cached("lab-api-1"));
@@ -44,7 +44,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
     assert.deepEqual(readdirSync(modules).sort(), ["go.mod", "main.go"]);
   });
 
-  test("builds several programs in one go, and only those that are missing", async () => {
+  test("builds several programs in one call, and only those that are missing", async () => {
     const modules = module("two", { "cmd/one/main.go": prints("one"), "cmd/other/main.go": prints("other") });
     const programs = ["one", "other"].map((name) => ({ name, package: `example.com/two/cmd/${name}` }));
     const order = { modules, into: "two-1", programs, ldflags: "-X main.version=v1" };
@@ -62,7 +62,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
     assert.equal(statSync(join(bin, "one")).mtimeMs, kept);
   });
 
-  test("builds without a source file of a module that it needs", async () => {
+  test("can exclude a source file of a dependency", async () => {
     const sources = { "dep.go": "package dep\n\nconst Word = 1\n", "generated.go": "package dep\n\nconst Word = 2\n" };
     const dep = module("dep", sources);
     const modules = module("user", {
@@ -74,7 +74,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
     assert.equal(output(join(bin, "user")), "1\n");
   });
 
-  test("what fails leaves nothing, names what was done, and where the compiler's words are", async () => {
+  test("a failed build leaves no files, and reports the action and the path of the compiler's log", async () => {
     const modules = module("broken", { "a/main.go": prints("a"), "b/main.go": "package main\n\nfunc main() { x }\n" });
     const programs = ["a", "b"].map((name) => ({ name, package: `example.com/broken/${name}` }));
     await assert.rejects(goBuild({ modules, into: "broken-1", programs }), {
@@ -86,7 +86,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
     assert.equal(existsSync(cached("src", "broken-1-broken")), false);
   });
 
-  test("calls beside each other all succeed, also for the same folder", async () => {
+  test("concurrent calls all succeed, even for the same folder", async () => {
     const first = module("left", { "main.go": prints("left") });
     const other = module("right", { "main.go": prints("right") });
     const [left, right, again] = await Promise.all([
@@ -98,7 +98,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
     assert.deepEqual([output(join(left, "left")), output(join(left, "right"))], ["left \n", "right \n"]);
   });
 
-  test("a full disk is said before anything is done, for all that is under way together", async () => {
+  test("reports too little disk space up front, counting all running builds", async () => {
     const modules = module("large", { "main.go": prints("large") });
     const order = { modules, into: "large-1", programs: [{ name: "large", package: "." }], diskGiB: 1e9 };
     await assert.rejects(goBuild(order), { name: "Missing", message: /1000000000 GiB are needed/ });

@@ -14,7 +14,7 @@ after(() => {
   rmSync(cache, { recursive: true, force: true });
 });
 
-/** A process that takes the lab and keeps it; gives the lines it writes, `mine` when it has the lab. */
+/** Starts a process that locks the lab and keeps it. The process prints `mine` once it has the lock. */
 function startLabUser(): { process: ChildProcess; lines: AsyncIterator<string> } {
   const script = `import { takeLab } from ${JSON.stringify(join(import.meta.dirname, "../../lab/one-user.ts"))};
     await takeLab(); await takeLab(); console.error("mine"); setInterval(() => {}, 1000);`;
@@ -26,7 +26,7 @@ function startLabUser(): { process: ChildProcess; lines: AsyncIterator<string> }
   return { process: child, lines: createInterface(child.stderr)[Symbol.asyncIterator]() };
 }
 
-test("a second user of the lab is told to wait, and has it once the first was killed", async () => {
+test("a second user of the lab waits, and gets the lab once the first is killed", async () => {
   const first = startLabUser();
   assert.equal((await first.lines.next()).value, "mine");
   const second = startLabUser();

@@ -1,4 +1,4 @@
-/** Where the lab's hosts get the programs of a folder. */
+/** Tests how programs from a local folder are installed on the lab's hosts. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { programVolumes } from "../../lab/programs.ts";
 
-test("each runs where it belongs, in place of the lab's own, and cannot be changed there", async (t) => {
+test("each program replaces the lab's own on the right hosts, and is read-only there", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "programs-"));
   t.after(() => rmSync(folder, { recursive: true }));
   for (const name of ["oc", "haproxy", "haproxy-systemd-wrapper", "openshift"])

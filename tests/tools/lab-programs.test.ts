@@ -1,4 +1,4 @@
-/** Which programs the lab's hosts are given: their own, or those of a folder. */
+/** Tests which programs the lab's hosts use: the lab's own, or those from a local folder. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,12 +11,12 @@ beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "programs-"))));
 afterEach(() => rmSync(folder, { recursive: true }));
 const put = (name: string, mode = 0o755) => writeFileSync(join(folder, name), "#!/bin/sh\n", { mode });
 
-test("a folder's programs are found by their names, whatever else is there", () => {
+test("finds a folder's programs by name, and ignores other files", () => {
   for (const name of ["oc", "etcd", "README", "oc.sha256"]) put(name);
   assert.deepEqual(programsIn(folder), ["oc", "etcd"]);
 });
 
-test("no folder, none of them in it, and one that cannot be run are refused with what to do", () => {
+test("refuses a missing folder, a folder without programs and a non-executable program, and suggests a fix", () => {
   assert.throws(
     () => programsIn(join(folder, "nowhere")),
     /--programs: .*nowhere is not a folder; give one that holds/,
@@ -28,7 +28,7 @@ test("no folder, none of them in it, and one that cannot be run are refused with
   assert.throws(() => programsIn(folder), /oc cannot be run: chmod \+x it/);
 });
 
-test("a cluster that is kept was made by the same programs", () => {
+test("the key of a cached cluster changes when its programs change", () => {
   put("oc");
   const key = programsKey({ etcd: "3.4", folder });
   assert.equal(programsKey({ etcd: "3.4", folder }), key);

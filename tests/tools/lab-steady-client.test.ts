@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate as settled } from "node:timers/promises";
 import { askSteadily, mostUnderWay } from "../../lab/steady-client.ts";
 
-test("a client whose server hangs asks no more and holds up no other; its end waits for the answers", async (t) => {
+test("a client with a hung server limits its requests, blocks no other client, and waits for responses when stopped", async (t) => {
   t.mock.timers.enable({ apis: ["setInterval", "Date"] });
   const unanswered: (() => void)[] = [];
   let answered = 0;

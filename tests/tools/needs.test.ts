@@ -10,10 +10,10 @@ import { type MachineFacts, type Requirements, isVersionAtLeast, requireMachine 
 
 const right: MachineFacts = { platform: "linux", uid: 0, goVersion: () => "1.26.8", freeGiB: () => 100 };
 
-suite("needs", () => {
+suite("requireMachine", () => {
   const everything: Requirements = { root: true, linux: true, go: "1.26", diskGiB: 20, path: "/data" };
-  test("is silent when all is there", () => assert.doesNotThrow(() => requireMachine(everything, right)));
-  test("asks only for what was named", () =>
+  test("passes if all requirements are met", () => assert.doesNotThrow(() => requireMachine(everything, right)));
+  test("checks only the given requirements", () =>
     assert.doesNotThrow(() => requireMachine({ linux: true }, { ...right, uid: 1000, goVersion: () => undefined })));
 
   const sentences: [string, Partial<MachineFacts>, RegExp][] = [
@@ -24,7 +24,7 @@ suite("needs", () => {
     ["a full disk", { freeGiB: () => 3.21 }, /^The disk of \/data has 3\.2 GiB free and 20 GiB are needed: free some/],
   ];
   for (const [what, fact, message] of sentences)
-    test(`${what}: one sentence`, () =>
+    test(`${what}: gives a one-sentence error`, () =>
       assert.throws(() => requireMachine(everything, { ...right, ...fact }), { name: "Missing", message }));
 
   test("the free space of a folder that does not exist yet is that of its disk", () =>
@@ -46,7 +46,7 @@ test("versions are compared number by number", () => {
     assert.equal(isVersionAtLeast(version, wanted), answer, `${version} at least ${wanted}`);
 });
 
-suite("run", () => {
+suite("runCommand", () => {
   test("returns stdout and logs all of the output", async () => {
     const folder = mkdtempSync(join(tmpdir(), "run-test-"));
     const log = join(folder, "deep", "run.log");
@@ -54,17 +54,17 @@ suite("run", () => {
     assert.deepEqual(readFileSync(log, "utf8").split("\n").sort(), ["", "err", "out"]);
     rmSync(folder, { recursive: true });
   });
-  test("tells the exit and the last lines", () =>
+  test("reports the exit code and the last lines of output", () =>
     assert.rejects(runCommand("sh", ["-c", "seq 100; exit 3"]), (error: Error) => {
       assert.match(error.message, /^sh -c seq 100; exit 3 failed with exit 3 \(after 0\.\d s\)\n86\n/);
       return error.message.endsWith("\n100");
     }));
-  test("tells that a command is not there", () =>
+  test("reports a command that does not exist", () =>
     assert.rejects(runCommand("not-a-command", []), {
       name: "Failed",
       message: /^not-a-command cannot be started: .*ENOENT/,
     }));
-  test("kills the grandchildren too when the time is up", async () => {
+  test("kills the command's children too on a timeout", async () => {
     const folder = mkdtempSync(join(tmpdir(), "run-test-"));
     const grandchild = `(sleep 2; touch ${folder}/alive) & wait`;
     await assert.rejects(
@@ -83,7 +83,7 @@ suite("locked", () => {
     await body(join(folder, "lock"));
     rmSync(folder, { recursive: true });
   };
-  test("processes take turns", () =>
+  test("lets only one process run at a time", () =>
     inLock(async (lock) => {
       const module = new URL("../../providers/remote/machine/process-lock.mjs", import.meta.url).href;
       const counter = `${lock}.counter`;
@@ -100,7 +100,7 @@ suite("locked", () => {
       assert.equal(readFileSync(counter, "utf8"), "12");
       assert.equal(existsSync(lock), false);
     }));
-  test("what a killed process held is taken over", () =>
+  test("takes over the lock of a killed process", () =>
     inLock(async (lock) => {
       const module = new URL("../../providers/remote/machine/process-lock.mjs", import.meta.url).href;
       const program = `import { locked } from ${JSON.stringify(module)};
@@ -112,7 +112,7 @@ suite("locked", () => {
       assert.equal(existsSync(lock), true);
       assert.equal(await locked(lock, () => "mine"), "mine");
     }));
-  test("a wait for another can be ended", () =>
+  test("can abort the wait for another process", () =>
     inLock(async (lock) => {
       const giveUp = new AbortController();
       await locked(lock, () =>
@@ -137,9 +137,9 @@ suite("locked", () => {
     }));
 });
 
-suite("together", () => {
+suite("runTogether", () => {
   const forever = ["-c", "echo begun; sleep 1000"] as const;
-  test("the first failure ends the others, and is what is thrown", async () => {
+  test("stops the other tasks at the first failure, and throws that failure", async () => {
     const ended: unknown[] = [];
     const other = () => runCommand("sh", forever).catch((error: unknown) => ended.push(error));
     await assert.rejects(
@@ -148,7 +148,7 @@ suite("together", () => {
     );
     assert.match(String(ended[0]), /^Stopped: something beside it has failed$/);
   });
-  test("what must come to its end does", async () => {
+  test("lets a command with `toItsEnd` finish", async () => {
     let done = "";
     const slow = async () => (done = await runCommand("sh", ["-c", "sleep 0.5; echo whole"], { toItsEnd: true }));
     await assert.rejects(
@@ -157,7 +157,7 @@ suite("together", () => {
     );
     assert.equal(done, "whole\n");
   });
-  test("nothing is begun after a failure, within another `together` neither", async () => {
+  test("starts nothing after a failure, even in a nested call", async () => {
     let late: unknown;
     const inner = async () => {
       await runCommand("sh", forever).catch(() => undefined);
@@ -172,7 +172,7 @@ suite("together", () => {
     );
     assert.match(String(late), /^Stopped: /);
   });
-  test("without a failure all is done", async () => {
+  test("completes all tasks if none fails", async () => {
     const done: string[] = [];
     await runTogether(...["a", "b"].map((word) => async () => done.push(await runCommand("echo", [word]))));
     assert.deepEqual(done.sort(), ["a\n", "b\n"]);

@@ -1,4 +1,4 @@
-/** The real SDK of Pulumi, in processes of their own. */
+/** Tests the preload script with the real Pulumi SDK, in separate processes. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { test } from "node:test";
 const checkout = join(import.meta.dirname, "../..");
 const preloaded = ["--require", join(checkout, "tools/quicker-sdk.cjs")];
 
-/** What an expression gives once the SDK is loaded as `pulumi`. */
+/** Evaluates an expression in a process that has loaded the SDK as `pulumi`. */
 function withSdk(options: readonly string[], expression: string): unknown {
   const script = `const pulumi = require("@pulumi/pulumi");
     Promise.resolve(${expression}).then((value) => console.log(JSON.stringify(value)));`;
@@ -17,7 +17,7 @@ function withSdk(options: readonly string[], expression: string): unknown {
   );
 }
 
-test("the SDK loads neither TypeScript nor npm, as it would by itself, and exports the same", () => {
+test("with the preload script, the SDK loads neither TypeScript nor npm, and has the same exports", () => {
   const expression = `({
     heavy: ["typescript", "@npmcli/arborist"].filter((name) =>
       Object.keys(require.cache).some((path) => path.includes("/" + name + "/"))),
@@ -28,7 +28,7 @@ test("the SDK loads neither TypeScript nor npm, as it would by itself, and expor
   assert.deepEqual(withSdk(preloaded, expression), { heavy: [], names: plain.names });
 });
 
-test("a function is serialized all the same", () =>
+test("functions can still be serialized", () =>
   assert.match(
     String(withSdk(preloaded, "pulumi.runtime.serializeFunction(() => 6 * 7).then(({ text }) => text)")),
     /exports\.handler = [^]*\(\) => 6 \* 7/,

@@ -1,9 +1,9 @@
-/** What is told while something is built or waited for. */
+/** Tests the progress output that is shown during builds and waits. */
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { progressOn, type Screen } from "../../tools/say.ts";
 
-/** A screen that resolves `until` as soon as what was written matches. */
+/** A fake screen whose `until` resolves as soon as the output matches a pattern. */
 function screen(more: Partial<Screen>): Screen & { all: () => string; until: (pattern: RegExp) => Promise<void> } {
   let all = "";
   let check = (): void => undefined;
@@ -22,12 +22,12 @@ function screen(more: Partial<Screen>): Screen & { all: () => string; until: (pa
   };
 }
 
-/** What stands on a terminal after all of this was written to it. */
+/** Returns the lines that remain visible on a terminal after this output. */
 const standingLines = (written: string): string[] =>
   written.split("\n").map((line) => (line.split("\r").at(-1) ?? "").replace("\x1b[K", ""));
 
 suite("on a terminal", () => {
-  test("one line says what runs, for how long and what comes next; nothing of it stays", async () => {
+  test("a temporary status line shows the running step, its duration and the next step", async () => {
     const out = screen({ isTTY: true, columns: 200 });
     const { step } = progressOn(out, 0.01);
     const result = await step(
@@ -44,7 +44,7 @@ suite("on a terminal", () => {
     assert.deepEqual([last, rest], ["", []]);
   });
 
-  test("what is said meanwhile stands above it, whole", async () => {
+  test("messages printed during a step appear intact above the status line", async () => {
     const out = screen({ isTTY: true, columns: 200 });
     const { say, step } = progressOn(out);
     await step("building a", () => {
@@ -54,22 +54,22 @@ suite("on a terminal", () => {
     });
   });
 
-  test("it is never longer than the terminal is wide: a line that wraps cannot be rewritten", async () => {
+  test("the status line is never wider than the terminal, because a wrapped line cannot be redrawn", async () => {
     const out = screen({ isTTY: true, columns: 30 });
     await progressOn(out).step("building ".repeat(20), () => {
       assert.equal(standingLines(out.all())[0]?.length, 29);
     });
   });
 
-  test("steps for which there is no room beside each other take turns", async () => {
+  test("steps that do not fit on one line are shown in rotation", async () => {
     const out = screen({ isTTY: true, columns: 50 });
     const { step } = progressOn(out, 0.01);
-    // each stands alone, with its time
+    // Each step appears on its own, with its duration.
     const alone = /\] a{30} \([\d.]+ s\)\x1b[^]*\] b{30} \([\d.]+ s\)\x1b/;
     await step("a".repeat(30), () => step("b".repeat(30), () => out.until(alone)));
   });
 
-  test("steps beside each other share the line", async () => {
+  test("concurrent steps share the status line", async () => {
     const out = screen({ isTTY: true, columns: 200 });
     const { step } = progressOn(out);
     await step(
@@ -86,7 +86,7 @@ suite("on a terminal", () => {
   });
 });
 
-test("elsewhere: a line at the beginning, one now and then, one at the end, each whole", async () => {
+test("without a terminal, prints complete lines at the start, periodically and at the end", async () => {
   const out = screen({});
   const { step } = progressOn(out, 0.01);
   const work = async () => {

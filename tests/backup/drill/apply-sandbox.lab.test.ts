@@ -1,4 +1,4 @@
-/** The closed room, tried from inside: with this machine's real namespaces, and listeners and files of the test's own. */
+/** Tests the drill's sandbox from the inside, with real namespaces and with listeners and files that the test creates. */
 import assert from "node:assert/strict";
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,7 +22,7 @@ const layout = { bytes: 2 ** 24, addresses: ["192.0.2.8"], programs: {} };
 const quickly = { what: "trying", deadline: 60 };
 const printed = async (sandbox: Sandbox, script: string): Promise<string> => (await sandbox(script, quickly)).output;
 
-/** Another process, which has `inSandbox` and `layout`. @param before a command that starts it */
+/** Runs `code` in another process, with `inSandbox` and `layout` defined. `before` is a wrapper command for it. */
 function otherProcess(code: string, before: readonly string[] = []): ChildProcessWithoutNullStreams {
   const module = join(import.meta.dirname, "../../../providers/backup/drill/apply-sandbox.ts");
   const script = `const { inSandbox } = await import(${JSON.stringify(module)}); const layout = ${JSON.stringify(layout)};\n${code}`;
@@ -32,7 +32,7 @@ function otherProcess(code: string, before: readonly string[] = []): ChildProces
   return child;
 }
 
-test("nothing inside reaches a listener outside, and no address has a route", async (context) => {
+test("a process in the sandbox cannot reach a listener outside, and has no route to any address", async (context) => {
   let connections = 0;
   const server = createServer((socket) => void ((connections += 1), socket.end())).listen(0, "127.0.0.1");
   context.after(() => server.close());
@@ -47,7 +47,7 @@ test("nothing inside reaches a listener outside, and no address has a route", as
   assert.equal(connections, 0);
 });
 
-test("what listens inside, on port 443 too, is not seen outside, and ends with the room", async () => {
+test("a listener in the sandbox, even on port 443, is not reachable from outside and stops with the sandbox", async () => {
   const mark = `listener-${process.pid}`;
   await inSandbox({ ...layout, programs: { node: process.execPath } }, async (sandbox) => {
     const listener = sh`/programs/node -e ${"net.createServer(s => s.end('inside')).listen(443)"} ${mark} >/dev/null 2>&1 &`;
@@ -63,7 +63,7 @@ test("what listens inside, on port 443 too, is not seen outside, and ends with t
   assert.deepEqual(processesWith(mark), []);
 });
 
-test("it has no file, process or variable of this machine, and cannot write what it was lent", async () => {
+test("the sandbox sees no local files, processes or variables, and cannot modify the programs it was given", async () => {
   const [secret, program] = [join(folder, "secret"), join(folder, "a program")];
   for (const path of [secret, program]) writeFileSync(path, "#!/bin/sh\necho runs\n", { mode: 0o700 });
   process.env["SANDBOX_CANARY"] = "1";
@@ -83,7 +83,7 @@ test("it has no file, process or variable of this machine, and cannot write what
   });
 });
 
-test("an archive is unpacked inside, whatever its modes and links", async () => {
+test("an archive is unpacked inside the sandbox, regardless of its modes and links", async () => {
   const script = `mkdir -p tree/etc/origin/shut tree/usr/share tree/usr/local/etc; cd tree; echo key >etc/origin/shut/key; : >usr/share/zone; echo local >usr/local/etc/a
 ln -s ${folder} etc/outside; chmod 0 etc/origin/shut/key etc/origin/shut; tar -cz etc usr`;
   const archive = execFileSync("sh", ["-ec", script], { cwd: folder });
@@ -99,7 +99,7 @@ ln -s ${folder} etc/outside; chmod 0 etc/origin/shut/key etc/origin/shut; tar -c
   });
 });
 
-test("a command that hangs, endless output and data that breaks off end in a sentence or within bounds", async () => {
+test("a hanging command or truncated input gives a clear error, and endless output is limited", async () => {
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("sleep 600", { what: "waiting", deadline: 0.2 })),
     /^Refusal: waiting failed: it took more than 0\.2 s$/,
@@ -112,7 +112,7 @@ test("a command that hangs, endless output and data that breaks off end in a sen
   );
 });
 
-test("an ordinary user has such a room; after a kill nothing of it is left", async () => {
+test("an unprivileged user can create the sandbox, and nothing is left of it after a kill", async () => {
   const mark = `600.${process.pid}`;
   const child = otherProcess(`process.setgid(65534); process.setuid(65534);
 await inSandbox(layout, async (sandbox) => {
@@ -132,8 +132,8 @@ await inSandbox(layout, async (sandbox) => {
   assert.doesNotMatch(readFileSync("/proc/self/mountinfo", "utf8"), / drill /);
 });
 
-test("a machine that forbids namespaces says so", async () => {
-  // the limit is that of the test's own namespace
+test("reports a machine that does not allow namespaces", async () => {
+  // The limit is changed only inside the test's own namespace.
   const forbidding = [
     "unshare",
     "--user",

@@ -1,11 +1,11 @@
-/** Spoils backups on this machine, in a way that their manifests do not show. */
+/** Corrupts local backups in ways that their manifests do not reveal. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 
-/** Makes the manifest say what the file is now, as if it had been taken so. */
+/** Updates the manifest to match the modified file, as if the backup had been created that way. */
 export function resealBackup(archive: string): void {
   const bytes = readFileSync(archive);
   const manifest = JSON.parse(readFileSync(`${archive}.json`, "utf8")) as object;
@@ -26,7 +26,7 @@ export function repackBackup(archive: string, script: string): void {
   }
 }
 
-/** Shell that makes an authority, `<stem>.crt` and `<stem>.key`. */
+/** Returns shell code that creates a CA as `<stem>.crt` and `<stem>.key`. */
 export const newAuthority = (stem: string, name: string): string =>
   `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${stem}.key -out ${stem}.crt -subj /CN=${name} -days 900`;
 

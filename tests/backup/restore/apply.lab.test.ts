@@ -1,4 +1,4 @@
-/** Files put back through a throw-away sshd, below a folder that stands for `/`: never this machine's own /etc. */
+/** Restores files through a temporary sshd into a folder that acts as `/`, so the real /etc is never touched. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
@@ -43,7 +43,7 @@ const name = "master-1.example.com";
 let sshd: Sshd;
 let connections: Connections;
 let host: RemoteHost;
-/** What stands for `/` on the host, and its backup folder. */
+/** The folder that acts as `/` on the host, and the host's backup folder. */
 let root: string;
 let folder: string;
 let run: string;
@@ -66,7 +66,7 @@ beforeEach(() => {
   writeFileSync(join(root, "etc/machine-id"), `${machineId}\n`);
 });
 
-/** Packs a tree as the backup does, with its manifest; `paths` relative to the tree. */
+/** Packs a tree and writes its manifest, as a backup does. `paths` are relative to the tree. */
 async function packed(tree: string, paths = ["etc/origin"]): Promise<string> {
   const archive = join(top, `${run}.tar.gz`);
   const attributes = ["--xattrs", "--numeric-owner", "--sparse"];
@@ -82,7 +82,7 @@ async function describeIt(archive: string, paths = ["etc/origin"]): Promise<void
   writeFileSync(manifestPath(archive), JSON.stringify({ ...content, paths: paths.map((path) => `/${path}`) }));
 }
 
-/** A tree like a master's, with the names that tear scripts apart. */
+/** Creates a tree like a master's, with file names that break badly quoted scripts. */
 function tree(): string {
   const at = join(top, `tree ${run}`);
   mkdirSync(join(at, "etc/origin/node/pods"), { recursive: true });
@@ -111,7 +111,7 @@ const walk = (at: string): string =>
     ],
     { encoding: "latin1", env: { ...process.env, LC_ALL: "C" } },
   );
-/** The same without what the run kept. */
+/** Lists the tree without the old files that the restore saved. */
 const walkWithoutKept = (at: string) =>
   walk(at)
     .split("\0")
@@ -126,7 +126,7 @@ async function prepared(archive: string, files: readonly string[] = [], skipLink
 }
 const restored = async (archive: string, files?: readonly string[], by = host) =>
   putBackFiles(by, await prepared(archive, files));
-/** The host with its scripts changed on the way. */
+/** Wraps the host so that its scripts are modified in transit. */
 const meddled = (change: (script: string) => string): RemoteHost => ({
   name,
   address: host.address,
@@ -143,7 +143,7 @@ const saysError = (kind: new (...words: never[]) => Error, pattern: RegExp) => (
 const scratchLeft = () => (existsSync(folder) ? readdirSync(folder).filter((name) => name !== ".restore.lock") : []);
 
 describe("a good archive", () => {
-  test("everything comes back: odd names, modes, owners, attributes, holes", async () => {
+  test("restores everything, including unusual names, modes, owners, attributes and sparse files", async () => {
     const source = tree();
     const archive = await packed(source);
     rmSync(join(root, "etc/origin"), { recursive: true });
@@ -163,7 +163,7 @@ describe("a good archive", () => {
     assert.equal(statSync(folder).mode & 0o777, 0o700);
   });
 
-  test("a replaced file is kept beside it, 0600; what is the same is not touched; other files neither", async () => {
+  test("saves a replaced file next to the new one with mode 0600, and does not touch identical or unrelated files", async () => {
     const source = tree();
     const archive = await packed(source);
     execFileSync("cp", ["-a", join(source, "etc"), root]);
@@ -186,7 +186,7 @@ describe("a good archive", () => {
     assert.equal(readdirSync(join(root, "etc/origin")).filter((name) => name.includes("restore-")).length, 1);
   });
 
-  test("only what was chosen, and the folders above it", async () => {
+  test("restores only the chosen files and their parent folders", async () => {
     const archive = await packed(tree());
     rmSync(join(root, "etc/origin"), { recursive: true });
     await restored(archive, ["/etc/origin/a b"]);
@@ -195,7 +195,7 @@ describe("a good archive", () => {
     await restored(archive, ["/etc/origin/a b"]);
   });
 
-  test("long names, more than one command line of xargs holds", async () => {
+  test("handles more long names than fit in one xargs command line", async () => {
     const source = join(top, `many ${run}`);
     const deep = ["etc/origin", ...["d", "e", "f", "g", "h"].map((name) => name.repeat(240))].join("/");
     mkdirSync(join(source, deep), { recursive: true });
@@ -205,7 +205,7 @@ describe("a good archive", () => {
     assert.equal(walk(join(root, deep)), walk(join(source, deep)));
   });
 
-  test("links are left out on request", async () => {
+  test("skips links on request", async () => {
     const source = tree();
     execFileSync("sh", ["-c", `cd "$1/etc/origin" && ln -s ../../shadow soft && ln größe hard`, "links", source]);
     const archive = await packed(source);
@@ -226,8 +226,8 @@ describe("a good archive", () => {
   });
 });
 
-describe("an archive that is refused whole", () => {
-  /** Made entry by entry, as tar itself would not; with a manifest that lists all of it. */
+describe("an archive is refused entirely", () => {
+  /** Builds an archive entry by entry, which allows entries that tar would not write, plus a matching manifest. */
   async function crafted(...headers: (Parameters<tar.Pack["entry"]>[0] & { content?: string })[]): Promise<string> {
     const archive = join(top, `${run}-crafted.tar.gz`);
     const pack = tar.pack();
@@ -262,7 +262,7 @@ describe("an archive that is refused whole", () => {
       await assert.rejects(readBackup(archive, {}), saysError(Refusal, pattern));
     });
 
-  test("links and hard links within the choice", async () => {
+  test("if the chosen files include symbolic or hard links", async () => {
     const archive = await crafted(
       { name: "etc/origin/soft", type: "symlink", linkname: "/etc/shadow" },
       { name: "etc/origin/hard", type: "link", linkname: "etc/shadow" },
@@ -274,7 +274,7 @@ describe("an archive that is refused whole", () => {
     );
   });
 
-  test("altered, cut off, without a manifest, not as its manifest", async () => {
+  test("if it is altered, is truncated, has no manifest, or does not match its manifest", async () => {
     const archive = await packed(tree());
     const manifest = readFileSync(manifestPath(archive), "utf8");
     const sha256 = await hashFile(archive);
@@ -294,7 +294,7 @@ describe("an archive that is refused whole", () => {
     await assert.rejects(readBackup(archive, {}), saysError(Refusal, /not what was backed up/));
   });
 
-  test("entries of another content than the manifest's hash", async () => {
+  test("if a file's content does not match its hash in the manifest", async () => {
     const archive = await packed(tree());
     const manifest = readFileSync(manifestPath(archive), "utf8");
     const wrong = createHash("sha256").update("other").digest("hex");
@@ -304,8 +304,8 @@ describe("an archive that is refused whole", () => {
   });
 });
 
-describe("a host that is not as expected", () => {
-  test("a folder, or the file itself, that is a link there", async () => {
+describe("unexpected conditions on the host", () => {
+  test("refuses a folder or file that is a link on the host", async () => {
     const archive = await packed(tree());
     const elsewhere = join(top, `elsewhere ${run}`);
     mkdirSync(elsewhere);
@@ -321,7 +321,7 @@ describe("a host that is not as expected", () => {
     assert.deepEqual(readdirSync(elsewhere), []);
   });
 
-  test("a link that appears after it was listed: nothing is changed anywhere", async () => {
+  test("changes nothing if a link appears after the comparison", async () => {
     const archive = await packed(tree());
     const order = await prepared(archive);
     const elsewhere = join(top, `elsewhere ${run}`);
@@ -337,7 +337,7 @@ describe("a host that is not as expected", () => {
     assert.deepEqual(scratchLeft(), []);
   });
 
-  test("a file that changed after it was listed", async () => {
+  test("refuses a file that changed after the comparison", async () => {
     const archive = await packed(tree());
     writeFileSync(join(root, "etc/origin/größe"), "old");
     const order = await prepared(archive);
@@ -347,7 +347,7 @@ describe("a host that is not as expected", () => {
     assert.equal(walk(root), was);
   });
 
-  test("an archive that was exchanged after it was read", async () => {
+  test("refuses an archive that was replaced after it was verified", async () => {
     const archive = await packed(tree());
     const order = await prepared(archive);
     const other = tree2();
@@ -360,7 +360,7 @@ describe("a host that is not as expected", () => {
     assert.equal(walk(root), was);
     assert.deepEqual(scratchLeft(), []);
   });
-  /** The same names, other contents. */
+  /** Creates a tree with the same names but different contents. */
   function tree2(): string {
     const at = join(top, `other ${run}`);
     execFileSync("cp", ["-a", join(top, `tree ${run}`), at]);
@@ -368,7 +368,7 @@ describe("a host that is not as expected", () => {
     return at;
   }
 
-  test("a tar that unpacks a link for a file", async () => {
+  test("refuses a link that tar extracted in place of a file", async () => {
     const archive = await packed(tree());
     const evil = meddled((script) =>
       script.replace(
@@ -381,11 +381,11 @@ describe("a host that is not as expected", () => {
     assert.equal(walk(root), was);
   });
 
-  test("a disk that fills up while the files are prepared: all is taken away again", async () => {
+  test("removes everything it wrote if the disk fills up while files are staged", async () => {
     const archive = await packed(tree());
     writeFileSync(join(root, "etc/origin/größe"), "old");
     const was = walk(root);
-    // the last file of the list cannot be prepared
+    // Staging fails for the last file in the list.
     const full = meddled((script) =>
       script
         .replaceAll(
@@ -403,8 +403,8 @@ describe("a host that is not as expected", () => {
   });
 });
 
-describe("killed in the middle", () => {
-  /** Where the script kills itself and its shells, as a power failure does. */
+describe("an interrupted restore", () => {
+  /** The points at which the script kills itself and its shells, to simulate a power failure. */
   const places: [string, RegExp][] = [
     ["while the archive arrives", /^names=/m],
     ["before the check", /^\[ -z "\$\(find "\$work\/tree"/m],
@@ -412,7 +412,7 @@ describe("killed in the middle", () => {
     ["all renamed, nothing said", /^ended=yes$/m],
   ];
   for (const [what, where] of places)
-    test(`${what}: the next run does the rest and clears up`, async () => {
+    test(`${what}: the next run finishes the restore and cleans up`, async () => {
       const source = tree();
       const archive = await packed(source);
       mkdirSync(join(root, "etc/origin/a b"));
@@ -430,7 +430,7 @@ describe("killed in the middle", () => {
       assert.deepEqual(execFileSync("find", [root, "-name", ".*.restore-*"], { encoding: "utf8" }), "");
     });
 
-  test("between two renames: the one stays, the others follow", async () => {
+  test("between two renames: the renamed file is kept, and the next run restores the others", async () => {
     const source = tree();
     const archive = await packed(source);
     const once = meddled((script) =>
@@ -452,9 +452,9 @@ describe("killed in the middle", () => {
     assert.deepEqual(execFileSync("find", [root, "-name", ".*.restore-*"], { encoding: "utf8" }), "");
   });
 
-  test("the connection breaks: nothing is changed, nothing stays", async () => {
+  test("a lost connection changes nothing and leaves no temporary files", async () => {
     const source = tree();
-    // more than the connection and the pipe behind it hold
+    // The file is larger than the buffers of the connection and the pipe.
     writeFileSync(join(source, "etc/origin/large"), randomBytes(2 ** 23));
     const archive = await packed(source);
     const was = walk(root);
@@ -472,7 +472,7 @@ describe("killed in the middle", () => {
   });
 });
 
-test("the host says which machine it is, and the list is read-only", async () => {
+test("the comparison returns the host's machine id, and changes nothing", async () => {
   const archive = await packed(tree());
   const was = walk(root);
   const backup = await readBackup(archive, {});
@@ -484,7 +484,7 @@ test("the host says which machine it is, and the list is read-only", async () =>
   assert.equal(restoreFileNames(chosen[0]?.path ?? "", run).folder, dirname(chosen[0]?.path ?? ""));
 });
 
-test("an archive that holds the volumes of pods is restored without them, whatever is in them", async () => {
+test("an archive that contains pod volumes is restored without them, regardless of their content", async () => {
   const old = join(top, `old ${run}`);
   const volume = join(old, "var/lib/origin/openshift.local.volumes/pods/a/volumes/nfs");
   mkdirSync(volume, { recursive: true });

@@ -39,11 +39,11 @@ const saysRefusal = (pattern: RegExp) => (error: unknown) => {
   return true;
 };
 
-describe("the whole archive", () => {
-  test("a good one has nothing against it, with links and a double of nested paths", () => {
+describe("validating an archive", () => {
+  test("accepts a good archive with links and with duplicates from nested paths", () => {
     assert.deepEqual(judged([...good, link("etc/origin/l", "/etc/shadow"), folder("etc/origin")]), []);
   });
-  test("a file that tar met again, and wrote as a link to itself, is that file", () => {
+  test("treats a duplicate that tar wrote as a hard link to itself as the original file", () => {
     const echo: ArchiveEntry = { ...link("etc/origin/x", "etc/origin/x"), type: "link" };
     const entries = [...good, file("etc/origin/x"), echo];
     assert.deepEqual(judged(entries), []);
@@ -79,7 +79,7 @@ describe("the whole archive", () => {
       ),
     );
 
-  test("what is not as the manifest lists it, both ways", () => {
+  test("reports entries that differ between the archive and the manifest, in both directions", () => {
     const other = { ...file("etc/dnsmasq.conf"), sha256: "b".repeat(64) };
     const wrong = archiveObjections({ entries: [...good.slice(0, 3), other], paths: backupPaths, listed: good });
     assert.deepEqual(wrong, [
@@ -97,7 +97,7 @@ describe("the whole archive", () => {
   });
 });
 
-describe("the choice", () => {
+describe("choosing the entries to restore", () => {
   const entries = [
     ...[folder("etc/origin"), folder("etc/origin/master"), file("etc/origin/master/b"), file("etc/origin/master/a")],
     ...[
@@ -110,7 +110,7 @@ describe("the choice", () => {
   const names = (files: string[], skipLinks = true) =>
     chooseEntries(entries, { files, skipLinks }).chosen.map(({ path }) => path);
 
-  test("a folder brings all below it and the folders above it, and no other of a like name", () => {
+  test("a folder includes its contents and its parent folders, but not a folder with a similar name", () => {
     assert.deepEqual(names(["/etc/origin/master/"]), [
       ...["etc/origin", "etc/origin/master", "etc/origin/master/a", "etc/origin/master/b"],
     ]);
@@ -118,7 +118,7 @@ describe("the choice", () => {
     assert.ok(!names([]).includes("packages.txt"));
     assert.equal(names([]).length, 5);
   });
-  test("links are refused one and all, or left out and told", () => {
+  test("all links are refused, or skipped and reported on request", () => {
     assert.throws(
       () => names([], false),
       saysRefusal(/origin\/h: a hard link to etc\/origin\/master\/a; --skip-links[^]*origin\/l: a link to master;/),
@@ -129,7 +129,7 @@ describe("the choice", () => {
     ]);
     assert.equal(names(["/etc/origin/master"], false).length, 4, "links elsewhere do not matter");
   });
-  test("what is not there, and names that are not absolute, are refused", () => {
+  test("paths that are not in the archive, or are not absolute, are refused", () => {
     assert.throws(
       () => names(["/etc/origin/master", "/etc/nothing"]),
       saysRefusal(/\/etc\/nothing: the archive has nothing/),
@@ -141,7 +141,7 @@ describe("the choice", () => {
       saysRefusal(/nothing of that/),
     );
   });
-  test("what cannot be proved or kept is refused; a name that is no UTF-8 is left out", () => {
+  test("a file without a hash or with too long a name is refused, and a name that is not UTF-8 is skipped", () => {
     const { sha256, ...unproved } = file("etc/origin/big");
     assert.equal(sha256, hash);
     assert.throws(() => chooseEntries([unproved], { files: [], skipLinks: false }), saysRefusal(/no hash/));
@@ -154,7 +154,7 @@ describe("the choice", () => {
   });
 });
 
-describe("the comparison", () => {
+describe("comparing entries with the host", () => {
   const there = { mode: "600", uid: 0, gid: 0 };
   const table: [ArchiveEntry, FileOnHost, string][] = [
     [file("f"), { is: "absent" }, "new      0600 0:0  /f"],
@@ -169,7 +169,7 @@ describe("the comparison", () => {
   ];
   for (const [entry, seen, line] of table)
     test(line, () => assert.deepEqual(compareFiles([entry], [seen]).map(differenceLine), [line]));
-  test("something else of that name is refused", () => {
+  test("a path that has a different file type on the host is refused", () => {
     assert.throws(
       () => compareFiles([file("f")], [{ is: "folder", ...there }]),
       saysRefusal(/a file in the archive, a folder on the host/),
@@ -181,7 +181,7 @@ describe("the comparison", () => {
   });
 });
 
-test("names beside a file; none that a daemon would read in folders it takes whole", () => {
+test("staged and saved files are next to their target, and hidden in folders whose files a daemon loads", () => {
   const run = "20261124-101500-abc123";
   assert.deepEqual(restoreFileNames("etc/etcd/etcd.conf", run), {
     folder: "etc/etcd",
@@ -198,14 +198,14 @@ test("names beside a file; none that a daemon would read in folders it takes who
   assert.equal(restoreFileNames("top", run).kept, `top.before-restore-${run}`);
 });
 
-test("what to restart follows from the paths", () => {
+test("the services to restart are derived from the paths", () => {
   assert.deepEqual(restartAdvice(["etc/origin/node/pods/etcd.yaml"]).length, 1);
   assert.match(restartAdvice(["etc/origin/node/pods/etcd.yaml"])[0] ?? "", /nothing: the node service/);
   assert.match(restartAdvice(["etc/etcd/ca/serial", "etc/origin/master/x"]).join("\n"), /restart etcd[^]*restart api/);
   assert.deepEqual(restartAdvice(["etc/etcd-other"]), []);
 });
 
-test("a host's answers are read strictly", () => {
+test("a host's output is parsed strictly", () => {
   const sum = "c".repeat(64);
   const machine = "0123456789abcdef0123456789abcdef";
   const { machineId, seen } = parseLook(`machine ${machine}\n1 file 600 0 0 ${sum}\n0 folder 755 1 2\n2 absent\n`, 3);
@@ -226,7 +226,7 @@ test("a host's answers are read strictly", () => {
     assert.throws(() => parseLook(answer, 1), Refusal, answer);
 });
 
-test("every entry of the list has ten fields, whatever its name", () => {
+test("every entry of the list has ten fields, regardless of its name", () => {
   const changes = compareFiles([folder("etc/x"), file("etc/x/a\nb ")], [{ is: "absent" }, { is: "absent" }]);
   const list = putBackList({ root: "", folder: "/backup/h", run: "r", changes, compressed: true })
     .toString()

@@ -42,10 +42,10 @@ import {
 const name = "master-0.example.com";
 let sshd: Sshd;
 let connections: Connections;
-/** A dead host's /etc, and the plain archive of it. */
+/** A dead host's /etc, and an unencrypted archive of it. */
 let root: string;
 let plain: Buffer;
-/** Of a test: the archives of this machine, and the target's folders. */
+/** The local backup folder and the target's folders for the current test. */
 let archives: string;
 let to: { etcd: string; openshift: string };
 before(async () => {
@@ -56,7 +56,7 @@ before(async () => {
   authorityIn(cluster, "etcd-signer");
   const etcd = join(root, "etc/etcd");
   etcdTree(etcd, cluster, "0A\n", ansibleConfiguration);
-  // a manifest cannot hold a name that is no UTF-8
+  // A manifest cannot store a name that is not valid UTF-8.
   for (const file of readdirSync(join(etcd, "generated_certs/etcd-master-1.example.com"), { encoding: "buffer" }))
     if (file.includes(0xff))
       rmSync(Buffer.concat([Buffer.from(join(etcd, "generated_certs/etcd-master-1.example.com/")), file]));
@@ -80,14 +80,14 @@ beforeEach(() => {
 
 const sha256 = (bytes: Buffer): string => createHash("sha256").update(bytes).digest("hex");
 
-/** The manifest's entries, from the archive itself. */
+/** Reads the entries for the manifest from the archive itself. */
 async function entriesOf(archive: Buffer): Promise<ManifestEntry[]> {
   const entries: ManifestEntry[] = [];
   await readEntries(Readable.from([archive]).pipe(createGunzip()), { each: (entry) => entries.push(entry) });
   return entries;
 }
 
-/** Lays an archive down as MasterBackup does; gives its path. */
+/** Stores an archive as MasterBackup does, and returns its path. */
 async function archived(
   day: string,
   over: { bytes?: Buffer; encrypted?: Buffer; manifest?: object } = {},
@@ -117,7 +117,7 @@ async function archived(
 const found = async (): Promise<string[]> => (await archivedAuthorities(archives, name)).map(({ archive }) => archive);
 
 describe("which archive is offered", () => {
-  test("the newest, with what it holds", async () => {
+  test("offers the newest archive, with the CAs that it contains", async () => {
     await archived("20261120");
     const newest = await archived("20261121");
     const [authority, ...more] = await archivedAuthorities(archives, name);
@@ -137,7 +137,7 @@ describe("which archive is offered", () => {
     );
     assert.deepEqual(authority.places[1]?.certificate, [fileDigest(join(root, "etc/etcd/ca.crt"))]);
   });
-  test("one that was altered or cut off is not; an older good one is", async () => {
+  test("skips an altered or truncated archive, and offers an older good one", async () => {
     const good = await archived("20261119");
     const [cut, flipped, gone] = [await archived("20261122"), await archived("20261121"), await archived("20261120")];
     writeFileSync(cut, plain.subarray(0, 100));
@@ -146,13 +146,13 @@ describe("which archive is offered", () => {
     writeFileSync(flipped, bytes);
     rmSync(gone);
     assert.deepEqual(await found(), [good]);
-    // a later change is noticed too, even with the same size and time
+    // A later change is also detected, even if the size and modification time are the same.
     const then = new Date(1_700_000_000_000);
     writeFileSync(good, bytes);
     utimesSync(good, then, then);
     assert.deepEqual(await found(), []);
   });
-  test("the newest lacks one of the two: the next is offered as well", async () => {
+  test("also offers the next archive if the newest lacks one of the two CAs", async () => {
     const entries = await entriesOf(plain);
     const whole = await archived("20261120");
     const half = await archived("20261121", {
@@ -160,7 +160,7 @@ describe("which archive is offered", () => {
     });
     assert.deepEqual(await found(), [half, whole]);
   });
-  test("no manifest, none that is understood, another host's, no folder: none", async () => {
+  test("offers nothing if the manifest is missing, invalid or another host's, or the folder does not exist", async () => {
     rmSync(`${await archived("20261120")}.json`);
     writeFileSync(`${await archived("20261121")}.json`, "{");
     await archived("20261122", { manifest: { host: "master-1.example.com" } });
@@ -184,21 +184,21 @@ describe("an encrypted archive", () => {
     encrypter.addRecipient(await identityToRecipient(identity));
     encrypted = Buffer.from(await encrypter.encrypt(plain));
   });
-  test("is handed over with its identity", async () => {
+  test("is used for a CA handover if its identity is given", async () => {
     await archived("20261120", { encrypted });
     const [authority] = await archivedAuthorities(archives, name);
     assert.deepEqual(authority?.stored, { sha256: sha256(encrypted), bytes: encrypted.length });
     await handOver(context(file(`# public key: age1…\n${identity}\n`)), await step("etcd"), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
   });
-  test("without an identity, or with another's, nothing is touched", async () => {
+  test("changes nothing if the identity is missing or wrong", async () => {
     await archived("20261120", { encrypted });
     const other = file(await generateX25519Identity());
     for (const key of [undefined, other])
       await assert.rejects(async () => handOver(context(key), await step("etcd"), to), Refusal);
     assert.deepEqual(readdirSync(to.etcd), ["ca.crt"]);
   });
-  test("with a mistyped identity: refused, and the identity is not told", async () => {
+  test("is refused if the identity is mistyped, and the identity is not shown", async () => {
     const path = await archived("20261120", { encrypted });
     const mistyped = identity.replace(/.$/, (last) => (last === "Q" ? "P" : "Q"));
     for (const opening of [{ identity: mistyped }, { identityFile: file(mistyped) }])
@@ -209,7 +209,7 @@ describe("an encrypted archive", () => {
         return true;
       });
   });
-  test("that was cut off or changed when it was stored: nothing is put in place", async () => {
+  test("installs nothing if it was truncated or altered when it was stored", async () => {
     const changed = Buffer.from(encrypted);
     changed.writeUInt8(changed.readUInt8(encrypted.length - 5) ^ 1, encrypted.length - 5);
     for (const bytes of [encrypted.subarray(0, -20), changed]) {
@@ -224,14 +224,14 @@ describe("an encrypted archive", () => {
       );
     }
   });
-  test("whose manifest does not say what is stored is not offered", async () => {
+  test("is not offered if its manifest does not describe the encrypted file", async () => {
     await archived("20261120", { encrypted, manifest: { stored: undefined } });
     assert.deepEqual(await found(), []);
   });
 });
 
 const lines: string[] = [];
-/** As much of a context as a hand-over needs; every host is the sshd. */
+/** The minimal context for a CA handover. Every host is the test's sshd. */
 const context = (identity?: string): StepContext =>
   ({
     session: {
@@ -248,7 +248,7 @@ const context = (identity?: string): StepContext =>
     say: (text: string) => lines.push(text),
   }) as unknown as StepContext;
 
-/** The step that the newest archive gives, or the dead host's own folder if it is asked for. */
+/** Builds a handover step from the newest archive, or from a host's own folder if `from` is given. */
 async function step(
   authority: "etcd" | "openshift",
   from?: { host: string; place: string },
@@ -269,12 +269,12 @@ async function step(
   };
 }
 
-describe("the step", () => {
-  test("from a host", async () => {
+describe("the handover step", () => {
+  test("copies a CA from a host", async () => {
     await handOver(context(), await step("etcd", { host: name, place: join(root, "etc/etcd/ca/serial") }), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
   });
-  test("out of an archive, both authorities; twice is once more", async () => {
+  test("copies both CAs from an archive, and is safe to run twice", async () => {
     await archived("20261120");
     for (const time of ["once", "twice"]) {
       await handOver(context(), await step("etcd"), to);

@@ -14,7 +14,7 @@ import {
 
 const at = { resource: "EtcdMembership", number: 2, does: "remove-member" };
 
-test("a fault is found by its step's number or by what the step does, in its phase only", () => {
+test("a fault matches by step number or by action, and only in its own phase", () => {
   const [byNumber, byDeed, anywhere] = faultsFrom(
     "EtcdMembership:2:before:kill-engine,EtcdMembership:remove-member:in:lose-answer,*:2:after:kill-engine",
   );
@@ -27,7 +27,7 @@ test("a fault is found by its step's number or by what the step does, in its pha
   assert.equal(faultAt([anywhere], { ...at, resource: "MasterConfig" }, "after"), anywhere);
 });
 
-test("nothing asked for is no fault; what is not understood is quoted", () => {
+test("an empty variable means no faults, and a malformed entry is quoted in the error", () => {
   assert.deepEqual(faultsFrom(""), []);
   for (const wrong of [
     "EtcdMembership:1:in",
@@ -40,7 +40,7 @@ test("nothing asked for is no fault; what is not understood is quoted", () => {
     assert.throws(() => faultsFrom(wrong), { name: "Refusal", message: new RegExp(`"${wrong}" is not`) });
 });
 
-test("what cannot happen at that time is refused, with the reason and when it can", () => {
+test("a fault in an impossible phase is refused, with the reason and the valid phases", () => {
   for (const kind of faultKinds)
     for (const phase of ["before", "in", "after"] as const) {
       const text = `EtcdMembership:1:${phase}:${kind}`;
@@ -57,7 +57,7 @@ test("what cannot happen at that time is refused, with the reason and when it ca
   );
 });
 
-describe("a command that is spoilt, in the shells that hosts have", () => {
+describe("a command with an injected fault, in each shell that hosts use", () => {
   const shells = ["/bin/sh", "/bin/bash"].filter((shell) => existsSync(shell));
   const run = (shell: string, kind: Parameters<typeof faultyCommand>[0], script: string, deadline = 60) => {
     const timed = faultyCommand(kind, { script, deadline });
@@ -66,17 +66,17 @@ describe("a command that is spoilt, in the shells that hosts have", () => {
     return { status, stdout, stderr, signal, deadline: timed.deadline };
   };
   for (const shell of shells) {
-    it(`${shell}: fail ends with 1 before anything is done`, () => {
+    it(`${shell}: fail exits with 1 before anything is done`, () => {
       const { status, stdout, stderr } = run(shell, "fail", "echo done");
       assert.deepEqual([status, stdout], [1, ""]);
       assert.match(stderr, /^fault: /);
     });
-    it(`${shell}: hang does nothing and does not end; its deadline is short`, () => {
+    it(`${shell}: hang does nothing and never exits, and gets a short deadline`, () => {
       const { status, stdout, signal, deadline } = run(shell, "hang", "echo done");
       assert.deepEqual([status, stdout, signal, deadline], [null, "", "SIGTERM", 3]);
       assert.equal(faultyCommand("hang", { script: "", deadline: 2 }).deadline, 2);
     });
-    it(`${shell}: disk-full lets nothing into files, by whatever program, and everything through pipes`, () => {
+    it(`${shell}: disk-full blocks every program's writes to files, but not to pipes`, () => {
       const folder = mkdtempSync(join(tmpdir(), "full-"));
       try {
         writeFileSync(join(folder, "old"), "old");

@@ -1,6 +1,6 @@
 /**
- * Every kind of fault over a real sshd: what the host did, and what is said here. Those that kill do so in a process of
- * their own.
+ * Injects every kind of fault over a real sshd, and checks the effect on the host and the reported error. Faults that
+ * kill a process are tested in a separate process.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -56,7 +56,7 @@ function armed(faults: string, isLab = true): void {
   delete process.env["OPENSHIFT_MASTERS_FAULT"];
 }
 const file = (name: string): string => join(folder, name);
-/** A step of two commands, the first of which only looks. */
+/** A step with two commands, of which the first only reads. */
 const lookAndWrite = () =>
   runWithFaults(
     point,
@@ -77,11 +77,11 @@ const outcome = async (): Promise<string> => {
 };
 const written = (): string | undefined =>
   existsSync(file("written")) ? readFileSync(file("written"), "utf8") : undefined;
-/** What bash says, and dash. */
+/** The error messages of bash and of dash. */
 const full = /File too large|I\/O error/;
 
 describe("in a step", () => {
-  it("fail: the host says no, and nothing was done", async () => {
+  it("fail: the command returns an error, and nothing was done", async () => {
     armed("MasterConfig:edit:in:fail");
     assert.equal(await outcome(), "failed");
     assert.equal(written(), undefined);
@@ -89,7 +89,7 @@ describe("in a step", () => {
     await lookAndWrite();
     assert.equal(written(), "x\n", "a fault is met once");
   });
-  it("hang: the deadline ends it here and there, in a sentence with host and elapsed time", async () => {
+  it("hang: the command times out locally and on the host, and the error has the host and the elapsed time", async () => {
     armed("MasterConfig:edit:in:hang");
     const error = await errorOf(lookAndWrite());
     assert.match(
@@ -98,7 +98,7 @@ describe("in a step", () => {
     );
     assert.equal(written(), undefined);
   });
-  it("disk-full: not one byte of the whole step gets into a file", async () => {
+  it("disk-full: no command of the step can write to a file", async () => {
     armed("MasterConfig:edit:in:disk-full");
     const error = await errorOf(
       runWithFaults(
@@ -115,13 +115,13 @@ describe("in a step", () => {
     await lookAndWrite();
     assert.equal(written(), "x\n", "the next step has room again");
   });
-  it("lose-answer: it was done, and nobody here knows", async () => {
+  it("lose-answer: the command ran, but its outcome is reported as unknown", async () => {
     armed("MasterConfig:edit:in:lose-answer");
     assert.equal(await outcome(), "unknown");
     assert.equal(written(), "x\n");
     assert.equal(connections.stats.connections, 1, "the link itself stays");
   });
-  it("drop-link: the connection is gone; what was begun goes on over there; the next command has a new one", async () => {
+  it("drop-link: the connection is lost, the command continues on the host, and the next command reconnects", async () => {
     armed("MasterConfig:edit:in:drop-link");
     assert.equal(await outcome(), "unknown");
     assert.equal(written(), undefined, "cut off before it ended");
@@ -129,7 +129,7 @@ describe("in a step", () => {
     await host.run("true", { what: "going on", deadline: 60 });
     assert.equal(connections.stats.connections, 2);
   });
-  it("on this machine, the command is spoilt as on a host; no link is there to be dropped", async () => {
+  it("local commands get the same faults as remote ones, except that there is no connection to drop", async () => {
     const step = () =>
       runWithFaults(
         here,
@@ -151,7 +151,7 @@ describe("in a step", () => {
   });
 });
 
-it("what another host is told for the step is not struck", async () => {
+it("commands that the step sends to another host are not affected", async () => {
   armed("MasterConfig:edit:in:fail");
   const balancer = connections.host({ name: "127.0.0.1", address: "127.0.0.1" });
   await runWithFaults(
@@ -163,7 +163,7 @@ it("what another host is told for the step is not struck", async () => {
 });
 
 describe("before and after a step", () => {
-  it("fail: nothing done; all done", async () => {
+  it("fail: before the step nothing is done, and after the step everything is done", async () => {
     armed("MasterConfig:1:before:fail");
     assert.match((await errorOf(lookAndWrite())).message, /fault: the step failed on purpose, before it was done/);
     assert.equal(written(), undefined);
@@ -171,7 +171,7 @@ describe("before and after a step", () => {
     assert.match((await errorOf(lookAndWrite())).message, /after it was done/);
     assert.equal(written(), "x\n");
   });
-  it("drop-link: whoever holds something on the host hears of it; the step itself has a new connection", async () => {
+  it("drop-link: a held command is reported as lost, and the step itself reconnects", async () => {
     const held = await host.hold("echo locked; cat", { what: "taking the lock", deadline: 60 });
     armed("MasterConfig:1:before:drop-link");
     await lookAndWrite();
@@ -181,13 +181,13 @@ describe("before and after a step", () => {
   });
 });
 
-it("where it is no lab, nothing is listened to, not even to nonsense", async () => {
+it("outside a lab, the variable is ignored even if it is invalid", async () => {
   armed("MasterConfig:edit:in:fail,nonsense", false);
   await lookAndWrite();
   assert.deepEqual([printed, written()], [[], "x\n"]);
 });
 
-it("a backup that is struck by every kind leaves no set under a final name; the next one is whole, and clears up", async () => {
+it("no kind of fault leaves a backup under its final name, and the next backup completes and cleans up", async () => {
   mkdirSync(file("src"));
   writeFileSync(file("src/a"), "x".repeat(100_000));
   const content = { ...etcdConfigContent, paths: [file("src")] };
@@ -228,8 +228,8 @@ it("a backup that is struck by every kind leaves no set under a final name; the 
   );
 });
 
-describe("what kills, in a process of its own below one of the name `pulumi`", () => {
-  /** Runs a step that writes on this machine below a process called pulumi; gives what both said of their end. */
+describe("faults that kill a process, tested under a parent process named `pulumi`", () => {
+  /** Runs a step that writes a local file, as a child of a process named pulumi. Returns how both processes exited. */
   function below(fault: string): { engine: string; said: string } {
     const engine = file("pulumi");
     symlinkSync(process.execPath, engine);
@@ -251,14 +251,14 @@ describe("what kills, in a process of its own below one of the name `pulumi`", (
     });
     return { engine: signal ?? String(status), said: stdout };
   }
-  it("kill-engine: pulumi is gone, the provider ends its step", async () => {
+  it("kill-engine: pulumi dies, and the provider finishes its step", async () => {
     const { engine, said } = below("MasterConfig:1:in:kill-engine");
     assert.equal(engine, "SIGKILL");
     assert.match(said, /^fault: kill-engine in MasterConfig 1 \(edit\)$/m);
     await waitUntil(() => existsSync(file("outlived")));
     assert.equal(written(), "x\n");
   });
-  it("kill-provider: the provider is gone at once, pulumi hears of it", () => {
+  it("kill-provider: the provider dies immediately, and pulumi notices", () => {
     const { engine, said } = below("MasterConfig:1:before:kill-provider");
     assert.equal(engine, "0");
     assert.equal(said, "fault: kill-provider before MasterConfig 1 (edit)\nprovider: SIGKILL\n");

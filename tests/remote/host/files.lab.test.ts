@@ -28,7 +28,7 @@ import { shortDeadline, waitForFile, waitUntil } from "../until.ts";
 let sshd: Sshd;
 let connections: Connections;
 let host: RemoteHost;
-/** A folder of its own for each test, with an awkward name. */
+/** A separate folder for each test, with special characters in its name. */
 let folder: string;
 before(async () => {
   sshd = await startSshd();
@@ -47,7 +47,7 @@ const hash = (bytes: Buffer | string) => createHash("sha256").update(bytes).dige
 const isRoot = process.getuid?.() === 0;
 
 describe("readFile", () => {
-  test("bytes, text and hash, by the resolved path", async () => {
+  test("returns the bytes, text, hash and resolved path", async () => {
     const bytes = Buffer.from("# Grüße\r\nno newline at the end\0\x01");
     writeFileSync(join(folder, "real"), bytes);
     symlinkSync("real", join(folder, "-link"));
@@ -57,7 +57,7 @@ describe("readFile", () => {
     assert.deepEqual([file.path, file.text, file.sha256], [join(folder, "real"), bytes.toString(), hash(bytes)]);
   });
 
-  test("an empty file is there, a missing one, a dangling link and a file below a file are not", async () => {
+  test("reads an empty file, and returns undefined for a missing file, a dangling link or a path below a file", async () => {
     writeFileSync(join(folder, "empty"), "");
     symlinkSync("nowhere", join(folder, "dangling"));
     assert.equal((await readFile(host, join(folder, "empty")))?.text, "");
@@ -65,7 +65,7 @@ describe("readFile", () => {
       assert.equal(await readFile(host, join(folder, name)), undefined, name);
   });
 
-  test("every byte comes back, whatever it decodes to", async () => {
+  test("preserves every byte, regardless of the encoding", async () => {
     for (const bytes of [
       Buffer.from(Array.from({ length: 256 }, (_, i) => i)),
       Buffer.from("\ufeffb\u00fcm"),
@@ -79,13 +79,13 @@ describe("readFile", () => {
     }
   });
 
-  test("what the encoding does not have cannot be written", () => {
+  test("refuses characters that the file's encoding cannot represent", () => {
     assert.deepEqual(encodeLike(Buffer.from([0xe4]), "ä!"), Buffer.from([0xe4, 0x21]));
     assert.throws(() => encodeLike(Buffer.from([0xe4]), "ä→"), { name: "Refusal", message: /latin1/ });
     assert.equal(encodeLike(Buffer.from("a"), "a→").toString(), "a→");
   });
 
-  test("a folder and a file too big are errors", async () => {
+  test("fails for a folder and for a file that is too large", async () => {
     await assert.rejects(readFile(host, folder), /it is a directory, not a file/);
     writeFileSync(join(folder, "big"), Buffer.alloc(1001));
     await assert.rejects(readFile(host, join(folder, "big"), { limit: 1000 }), /it has 1001 bytes, more than 1000/);
@@ -93,10 +93,10 @@ describe("readFile", () => {
   });
 
   test(
-    "a file that may not be seen is not taken for a missing one",
+    "does not mistake an inaccessible file for a missing one",
     { skip: !isRoot && "only root can drop its rights" },
     async () => {
-      // The script under test, run by nobody: the host is given a way to it.
+      // This host runs the script under test as the user `nobody`.
       const asNobody: RemoteHost = {
         ...host,
         name: host.name,
@@ -125,7 +125,7 @@ describe("replaceFile", () => {
     deadline: 60,
     ...over,
   });
-  /** Everything a file is, but for when it was last read. */
+  /** Captures a file's content and metadata, except its access time. */
   const picture = (name: string) => {
     const { ino, mode, uid, gid, mtimeMs } = statSync(at(name));
     return { ino, mode, uid, gid, mtimeMs, content: readFileSync(at(name), "latin1") };
@@ -144,7 +144,7 @@ describe("replaceFile", () => {
   const temporaries = () => readdirSync(folder).filter((name) => name.startsWith("."));
   beforeEach(() => writeFileSync(at("haproxy.cfg"), old, { mode: 0o640 }));
 
-  test("new content, old owner and mode; the old file is kept, for its owner alone", async () => {
+  test("writes the new content with the old owner and mode, and keeps a private backup of the old file", async () => {
     chmodSync(at("haproxy.cfg"), 0o4751);
     if (isRoot) chownSync(at("haproxy.cfg"), 1234, 4321);
     chmodSync(at("haproxy.cfg"), 0o751);
@@ -162,14 +162,14 @@ describe("replaceFile", () => {
     assert.deepEqual(temporaries(), []);
   });
 
-  test("a link stays a link", async () => {
+  test("does not replace a symbolic link with a file", async () => {
     symlinkSync("haproxy.cfg", at("link"));
     await replaceFile(host, replacement({ path: at("link") }));
     assert.ok(lstatSync(at("link")).isSymbolicLink());
     assert.ok(readFileSync(at("haproxy.cfg")).equals(content));
   });
 
-  test("empty and large contents", async () => {
+  test("handles empty and large contents", async () => {
     const large = randomBytes(3_000_000);
     await replaceFile(host, replacement({ content: large }));
     assert.ok(readFileSync(at("haproxy.cfg")).equals(large));
@@ -177,21 +177,21 @@ describe("replaceFile", () => {
     assert.equal(statSync(at("haproxy.cfg")).size, 0);
   });
 
-  test("what is kept under the same name is not lost", async () => {
+  test("does not overwrite an existing backup with the same name", async () => {
     await replaceFile(host, replacement());
     await replaceFile(host, replacement({ content: Buffer.from("newer"), expected: hash(content) }));
     assert.equal(readFileSync(at("kept/before/haproxy.cfg.~1~"), "utf8"), old);
     assert.ok(readFileSync(at("kept/before/haproxy.cfg")).equals(content));
   });
 
-  test("changed since it was read: refused", async () => {
+  test("refuses a file that changed since it was read", async () => {
     await refused(
       replaceFile(host, replacement({ expected: hash("something else") })),
       /changed since it was read.*nothing was done/,
     );
   });
 
-  test("changed while it was validated: refused", async () => {
+  test("refuses a file that changed during validation", async () => {
     const { mode } = statSync(at("haproxy.cfg"));
     const before = replaceFile(host, replacement({ validate: () => sh`echo other > ${at("haproxy.cfg")}` }));
     await assert.rejects(before, /changed since it was read/);
@@ -200,7 +200,7 @@ describe("replaceFile", () => {
     assert.deepEqual(temporaries(), []);
   });
 
-  test("the validation sees the new file in place of the old; its no leaves all as it was", async () => {
+  test("validates the new file, and changes nothing if validation fails", async () => {
     const see = (temporary: string) => sh`cmp ${temporary} ${at("wanted")} && [ "$(stat -c %a ${temporary})" = 640 ]`;
     writeFileSync(at("wanted"), content);
     await replaceFile(host, replacement({ validate: see }));
@@ -212,12 +212,12 @@ describe("replaceFile", () => {
     );
   });
 
-  test("what a validation quotes of the file is masked where it looks secret", async () => {
+  test("masks likely secrets in the lines that a validator quotes", async () => {
     const no = () => "echo \"parsing [x.cfg:3] : unknown 'stats auth admin:hunter2'\" >&2; exit 1";
     await refused(replaceFile(host, replacement({ validate: no })), /stats auth \[masked\]/);
     await refused(replaceFile(host, replacement({ validate: no })), /^(?![^]*hunter2)/);
   });
-  test("a validation that tampers, hangs or cannot be run", async () => {
+  test("changes nothing if the validator modifies the file, hangs or cannot be run", async () => {
     await refused(
       replaceFile(host, replacement({ validate: (t) => sh`echo x >> ${t}` })),
       /not all of the new content arrived/,
@@ -234,7 +234,7 @@ describe("replaceFile", () => {
     assert.deepEqual(temporaries(), []);
   });
 
-  test("content that arrives in part is never put in place", async () => {
+  test("never installs content that arrived only partly", async () => {
     const cut = (bytes: Buffer): RemoteHost => ({
       ...host,
       name: host.name,
@@ -248,7 +248,7 @@ describe("replaceFile", () => {
       await refused(replaceFile(cut(content.subarray(0, length)), replacement()), /not all of the new content arrived/);
   });
 
-  test("a connection lost in the middle leaves the file as it was and nothing behind", async () => {
+  test("leaves the file unchanged and no temporary file if the connection is lost", async () => {
     const before = picture("haproxy.cfg");
     const [validating, goOn] = [at("validating"), at("go on")];
     const validate = () => sh`: >${validating}; until [ -e ${goOn} ]; do sleep 0.05; done; exit 1`;
@@ -266,7 +266,7 @@ describe("replaceFile", () => {
     assert.deepEqual(temporaries(), []);
   });
 
-  test("the old file cannot be kept: refused", async () => {
+  test("refuses if the old file cannot be backed up", async () => {
     writeFileSync(at("in the way"), "");
     await refused(
       replaceFile(host, replacement({ keepAs: at("in the way/haproxy.cfg") })),
@@ -276,7 +276,7 @@ describe("replaceFile", () => {
     await refused(replaceFile(host, replacement({ keepAs: at("folder") })), /old file could not be kept/);
   });
 
-  test("a file that is gone", async () => {
+  test("fails if the file no longer exists", async () => {
     await assert.rejects(replaceFile(host, replacement({ path: at("gone/haproxy.cfg") })), RemoteError);
     await assert.rejects(replaceFile(host, replacement({ path: at("gone.cfg") })), /changed since it was read/);
     assert.equal(existsSync(at("gone.cfg")), false);

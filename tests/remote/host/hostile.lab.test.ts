@@ -1,4 +1,4 @@
-/** Hostile arguments and hostile answers, over a real sshd: each gives one safe sentence, and nothing half done. */
+/** Tests malicious arguments and output over a real sshd. Each must give one safe error and leave nothing half done. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
@@ -40,7 +40,7 @@ async function startOther(options: readonly string[], master = false): Promise<S
   others.push(other);
   return other;
 }
-/** An sshd that runs this instead of every command; what was wanted is in $SSH_ORIGINAL_COMMAND. */
+/** Starts an sshd that runs `script` instead of every command. The requested command is in $SSH_ORIGINAL_COMMAND. */
 async function forced(script: string): Promise<Sshd> {
   const path = join(sshd.folder, `forced-${Math.random().toString(36).slice(2)}`);
   writeFileSync(path, `#!/bin/bash\n${script}\n`);
@@ -48,7 +48,7 @@ async function forced(script: string): Promise<Sshd> {
   return startOther([`ForceCommand ${path}`]);
 }
 
-it("an answer in parts that breaks off is in no error: it holds whole files", async () => {
+it("truncated probe output is not quoted in errors, because it contains whole files", async () => {
   const script = `${withFramedOutput("part secrets seq 1000")}; exit 3`;
   await assert.rejects(openHost(sshd).ask(script, quick), ({ message }: Error) => {
     assert.match(message, /exit 3[^]*\(encoded\)/);
@@ -56,7 +56,7 @@ it("an answer in parts that breaks off is in no error: it holds whole files", as
   });
 });
 
-describe("10,000 words", () => {
+describe("10,000 shell arguments", () => {
   const nasty = [
     "'",
     '"',
@@ -98,7 +98,7 @@ describe("10,000 words", () => {
       .map((code) => `-${String.fromCodePoint(code)}`),
   );
 
-  it("come back unchanged through sshd and sh, and hold every byte that UTF-8 has", async () => {
+  it("pass unchanged through sshd and sh, and cover every byte that UTF-8 uses", async () => {
     const host = openHost(sshd);
     const everyByte = Array.from({ length: 0x24f }, (_, code) => String.fromCodePoint(code + 1));
     const leads = [
@@ -127,7 +127,7 @@ describe("10,000 words", () => {
     }
   });
 
-  it("one too long for the kernel (128 KiB) is told, and nothing is run", async () => {
+  it("an argument that is too long for the kernel (128 KiB) is reported, and nothing is run", async () => {
     const failed = openHost(sshd).run(sh`printf '%s' ${"a b".repeat(350_000)}; echo ran`, quick);
     await assert.rejects(failed, (error: Error) => {
       assert.match(error.message, /^testing on master-1\.example\.com failed: /);
@@ -137,8 +137,8 @@ describe("10,000 words", () => {
   });
 });
 
-describe("a host that answers what it pleases", () => {
-  // it passes for a quiet login shell
+describe("a host that returns arbitrary output", () => {
+  // The host prints the marker, so it passes the login shell check.
   const wanted = printMarkShell.replace(/; $/, "");
   const cases: [what: string, script: string, seen: RegExp][] = [
     ["garbage", `${wanted}; head -c 200000 /dev/urandom`, /^$/],
@@ -153,7 +153,7 @@ describe("a host that answers what it pleases", () => {
     ["an error of escapes", `${wanted}; printf '\\033]0;owned\\007' >&2; kill -9 $$`, /killed|no exit code|exit 137/],
   ];
   for (const [what, script, seen] of cases)
-    it(`${what}: bounded, nothing known, nothing to harm a terminal`, async () => {
+    it(`${what}: gives a short error, no facts, and no terminal control characters`, async () => {
       const host = openHost(await forced(script));
       const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
       const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/backup" });
@@ -174,7 +174,7 @@ describe("a host that answers what it pleases", () => {
     });
 });
 
-describe("an rc file that prints", () => {
+describe("a shell rc file that prints text", () => {
   const expected =
     /the log-in shell there prints something before any command has run: .*; nothing was done; make its rc file .* silent/;
 
@@ -194,25 +194,25 @@ describe("an rc file that prints", () => {
     writeFileSync(join(home, ".bashrc"), "echo quiet >&2\n");
     assert.equal((await openHost(loud).run("echo in", quick)).stdout, "in\n", "what goes to stderr is nobody's answer");
   });
-  it("costs a query no command of its own, and no byte of its limit", async () => {
+  it("is detected by a query without an extra command, and without using up its output limit", async () => {
     const log = join(sshd.folder, "commands");
     const host = openHost(await forced(sh`echo >>${log}; exec sh -c "$SSH_ORIGINAL_COMMAND"`));
     assert.equal((await host.ask("printf abc", { ...quick, limit: 3 })).stdout, "abc");
     assert.equal((await host.run("printf abc", quick)).stdout, "abc");
     assert.equal(readFileSync(log, "utf8"), "\n\n");
   });
-  it("and a forced command that prints without end", async () => {
+  it("is also reported for a forced command that prints forever", async () => {
     const host = openHost(await forced("exec yes"));
     await assert.rejects(host.run("echo in", quick), expected);
     await assert.rejects(host.ask("echo in", quick), expected);
   });
-  it("and an account that may not log in", async () => {
+  it("is also reported for an account that may not log in", async () => {
     const script = "echo 'This account is currently not available.'; exit 1";
     await assert.rejects(openHost(await forced(script)).run("echo in", quick), /not available.*nothing was done/);
   });
 });
 
-describe("a backup folder that cannot take it", () => {
+describe("an unusable backup folder", () => {
   const order = (directory: string) => {
     const more = { archive: join(sshd.folder, "archive"), run: "1", date: "20261130", say: () => undefined };
     return {
@@ -232,7 +232,7 @@ describe("a backup folder that cannot take it", () => {
     ],
   ];
   for (const [what, options, fill, seen] of cases)
-    it(`${what}: told, and nothing is left there or here`, async () => {
+    it(`${what}: is reported, and leaves no file on the host or locally`, async () => {
       const at = join(sshd.folder, `disk-${what}`);
       mkdirSync(at);
       execFileSync("sh", ["-c", `mount -t tmpfs ${options} none "$1"; ${fill}`, "sh", at]);

@@ -1,4 +1,4 @@
-/** runTold against a real sshd: lines are heard as they come, and whatever a host prints, it ends. */
+/** Tests `runWithProgress` against a real sshd: lines arrive immediately, and the call returns whatever a host prints. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,9 +35,9 @@ async function failure(promise: Promise<unknown>): Promise<RemoteError> {
 }
 
 describe("lines", () => {
-  test("are heard as they come, not at the end", async () => {
+  test("are passed on as they arrive, not at the end", async () => {
     const all: string[] = [];
-    // no line is said before the one before it was heard here
+    // The script prints each line only after the previous one was received here.
     const { code, lines } = await drainWith(
       sh`heard() { until [ -e ${join(sshd.folder, "heard ")}"$1" ]; do sleep 0.05; done; }
 echo one; heard one; printf 'tw'; sleep 0.3; echo o; heard two; echo three`,
@@ -48,7 +48,7 @@ echo one; heard one; printf 'tw'; sleep 0.3; echo o; heard two; echo three`,
     );
     assert.deepEqual([code, lines, all], [0, ["one", "two", "three"], ["one", "two", "three"]]);
   });
-  test("a last one without its end is told at the end, and no empty one is made up", async () => {
+  test("include a last line that has no newline, and no extra empty line", async () => {
     const heard: string[] = [];
     const { lines } = await drainWith("printf 'a\\n\\nb'", (line) => heard.push(line));
     assert.deepEqual(
@@ -61,18 +61,18 @@ echo one; heard one; printf 'tw'; sleep 0.3; echo o; heard two; echo three`,
     assert.deepEqual((await drainWith("true")).lines, []);
     assert.deepEqual((await drainWith("echo a")).lines, ["a"]);
   });
-  test("letters of several bytes survive wherever a packet ends", async () => {
+  test("keep multi-byte characters that are split across packets", async () => {
     const { lines } = await drainWith("printf 'caf\\303'; sleep 0.3; printf '\\251 ok\\n'");
     assert.deepEqual(lines, ["café ok"]);
   });
-  test("the exit code and what was said besides come with them", async () => {
+  test("are returned with the exit code and stderr", async () => {
     const { code, lines, stderr } = await drainWith("echo a; echo hm >&2; exit 87");
     assert.deepEqual([code, lines, stderr], [87, ["a"], "hm\n"]);
   });
 });
 
-describe("too much", () => {
-  test("a mebibyte is taken, to its last byte", async () => {
+describe("limits", () => {
+  test("exactly one mebibyte of output is accepted", async () => {
     const { lines } = await drainWith(`head -c ${most} /dev/zero | tr '\\0' x`);
     assert.deepEqual(
       lines.map((line) => line.length),
@@ -80,7 +80,7 @@ describe("too much", () => {
     );
   });
   for (const size of [most + 1, 2 * most, 20 * most])
-    test(`${size} bytes end with an error`, async () => {
+    test(`${size} bytes of output cause an error`, async () => {
       const error = await failure(drainWith(`head -c ${size} /dev/zero | tr '\\0' x`));
       assert.equal(error.outcome, "unknown");
       assert.match(
@@ -88,7 +88,7 @@ describe("too much", () => {
         /^draining master3 on lb-0\.example\.com failed: more than 1048576 bytes of output, so it was ended/,
       );
     });
-  test("a host that prints without end", async () => {
+  test("a host that prints forever is stopped", async () => {
     let count = 0;
     const error = await failure(drainWith("exec yes", () => (count += 1)));
     assert.match(error.message, /more than 1048576 bytes of output/);
@@ -96,7 +96,7 @@ describe("too much", () => {
   });
 });
 
-test("silence and the deadline end it", async () => {
+test("the idle timeout and the deadline both stop the command", async () => {
   const short = await shortDeadline(host());
   assert.match(
     (await failure(drainWith("echo a; sleep 120", undefined, { idle: short }))).message,
@@ -108,7 +108,7 @@ test("silence and the deadline end it", async () => {
     /not finished within [\d.]+ s/,
   );
 });
-test("a lost connection is an error, whatever was heard", async () => {
+test("a lost connection is an error, regardless of the output so far", async () => {
   const heard: string[] = [];
   const lost = drainWith("echo a; sleep 60", (line) => {
     heard.push(line);

@@ -1,6 +1,4 @@
-/**
- * Runs that want the lock, each in a process of its own (see `lock-runner.ts`), and a link that can become half-open.
- */
+/** Test helpers: runs that compete for the lock in separate processes (see `lock-runner.ts`), and a freezable proxy. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { type AddressInfo, createServer, connect, type Socket } from "node:net";
 import { join } from "node:path";
@@ -11,7 +9,7 @@ export interface LockRunAnswer {
   readonly did?: string;
   readonly failed?: string;
   readonly why?: string;
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the epoch. */
   readonly at: number;
 }
 
@@ -31,17 +29,17 @@ export class LockRun {
       else next(answer);
     });
   }
-  /** Its next answer. */
+  /** Waits for the run's next response. */
   answer(): Promise<LockRunAnswer> {
     const there = this.#answers.shift();
     return there === undefined ? new Promise((resolve) => this.#waiting.push(resolve)) : Promise.resolve(there);
   }
-  /** Is told a word. */
+  /** Sends a command to the run and waits for its response. */
   async told(word: string): Promise<LockRunAnswer> {
     this.child.stdin?.write(`${word}\n`);
     return this.answer();
   }
-  /** Ends, by itself or killed. */
+  /** Asks the run to exit, or kills it with a signal. */
   async end(how: "end" | NodeJS.Signals = "end"): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
     const ended = new Promise((resolve) => this.child.once("exit", resolve));
@@ -51,7 +49,7 @@ export class LockRun {
   }
 }
 
-/** A link to a port of this machine. */
+/** A TCP proxy to a local port, which can simulate a half-open connection. */
 export class FreezableLink {
   readonly #server;
   readonly #pairs: [Socket, Socket][] = [];
@@ -80,7 +78,7 @@ export class FreezableLink {
       }),
     );
   }
-  /** From now on nothing comes through, and neither end hears what became of the other. */
+  /** Stops forwarding data, without closing the connection or notifying either side. */
   freeze(): void {
     this.#open = false;
   }

@@ -1,6 +1,6 @@
 /**
- * A run in a process of its own, which takes the lock on masters and then does what its standard input says, a word a
- * line; each answer is a line of JSON. Arguments: the engine's address or `-`, and an Order as JSON.
+ * A separate process that takes the lock on the masters, then reads one command per line from stdin and responds with
+ * one JSON line each. Its arguments are the engine's address (or `-`) and an Order as JSON.
  */
 import { createInterface } from "node:readline";
 import { messageOf } from "../../../providers/formats/text/refusal.ts";
@@ -16,7 +16,7 @@ export interface LockRunOptions {
 
 const order = JSON.parse(process.argv[3] ?? "") as LockRunOptions;
 const printAnswer = (answer: object) => console.log(JSON.stringify({ ...answer, at: Date.now() }));
-// each master is an sshd of its own, at a port of its own
+// Each master is a separate sshd on its own port.
 const all = order.masters.map(({ settings, ...target }) => {
   const connections = new Connections(settings);
   return { connections, host: connections.host(target) };
@@ -32,7 +32,7 @@ const verbs: Readonly<Record<string, (lock: Lock) => Promise<void>>> = {
   work: async () => {
     for (const host of hosts) await host.run("echo worked >>/run/lock/work", { what: "working", deadline: 60 });
   },
-  /** Permitted, then asleep before it is sent. */
+  /** Verifies the lock, and is then suspended before it sends the command. */
   sleep: async (lock) => {
     await lock.prove();
     process.kill(process.pid, "SIGSTOP");

@@ -1,6 +1,4 @@
-/**
- * The lock on real sshds, each a master with a /run/lock of its own; runs in processes of their own where it matters.
- */
+/** Tests the lock against real sshds, each acting as a master with its own /run/lock. */
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { dirname } from "node:path";
@@ -34,16 +32,16 @@ afterEach(async () => {
 });
 after(() => Promise.all(masterSshds.map((sshd) => sshd.stop())));
 
-/** A host frees nothing while these tests run, however long a run here gets no processor. */
+/** With these timeouts, no host frees the lock during a test, even on a heavily loaded machine. */
 const calm: LockTimes = { freed: 120, beat: 1, ending: 0.4, orphan: 240 };
-/** The shortest times that a busy machine does not exceed by chance. */
+/** Returns the shortest timeouts that a busy machine does not exceed by chance. */
 async function hasty(): Promise<LockTimes> {
   const asked = performance.now();
   await lookAtHostLock(masterHost(target(0)));
   return { ...calm, freed: Math.max(6, Math.ceil((performance.now() - asked) / 50)) };
 }
 const place = (n: number) => masterSshds[n] ?? assert.fail();
-/** A master as a run names and reaches it; the address is one of loopback's, so that masters have an order. */
+/** Returns the SSH target of master `n`. Each has its own loopback address, so that the masters have an order. */
 const target = (n: number, over: Partial<SshSettings> = {}): LockRunOptions["masters"][number] => {
   const address = `127.0.0.${n + 1}`;
   const knownHosts = place(n).knownHosts(`* ${place(n).hostKey("ed25519")}`);
@@ -59,7 +57,7 @@ function masterHost({ settings, ...at }: LockRunOptions["masters"][number]): Rem
   opened.push(connections);
   return connections.host(at);
 }
-/** When the lock can be had, in milliseconds since 1970. */
+/** Waits until the lock is free, and returns that time in milliseconds since the epoch. */
 async function freeAt(n: number): Promise<number> {
   const waiting = { what: "waiting for the lock", deadline: 240 };
   return Number((await masterHost(target(n)).run(`flock ${lockPath} date +%s%3N`, waiting)).stdout);
@@ -74,7 +72,7 @@ const worked = async (n: number) =>
     })
   ).stdout;
 
-describe("for how long the lock was free", () => {
+describe("the time for which the lock was free", () => {
   const onHost = (n: number, script: string): Promise<unknown> =>
     masterHost(target(n)).run(script, { what: "preparing the lock's file", deadline: 60 });
   const freedAgo = (n: number, seconds: number): Promise<unknown> =>
@@ -90,20 +88,20 @@ describe("for how long the lock was free", () => {
     return lock.freeFor;
   }
 
-  it("for ever where nobody has held it; after a run, since that run's end", async () => {
+  it("is unlimited if the lock was never held, and otherwise counts from the end of the last run", async () => {
     await onHost(0, `rm -f ${lockPath}`);
     const began = Date.now();
     assert.ok((await freeForOn(0)) >= Math.floor(began / 1000));
     const free = await freeForOn(0);
     assert.ok(free >= 0 && free <= (Date.now() - began) / 1000 + 1, `${free} s`);
   });
-  it("as on the master where it was held last", async () => {
+  it("is taken from the master on which the lock was held most recently", async () => {
     await freeForOn(0, 1);
     await Promise.all([freedAgo(0, 7200), freedAgo(1, 3600)]);
     const free = await freeForOn(0, 1);
     assert.ok(free >= 3600 && free < 7200, `${free} s`);
   });
-  it("not at all after a holder that was killed, whose line is still there", async () => {
+  it("is zero if a killed holder left its line in the lock file", async () => {
     await onHost(0, `echo 'run b; holder 4711 start 1' >${lockPath}`);
     await freedAgo(0, 3600);
     assert.equal(await freeForOn(0), 0);
@@ -114,7 +112,7 @@ describe("the run's cache", () => {
   const onHost = async (script: string): Promise<string> =>
     (await masterHost(target(0)).run(script, { what: "using the cache", deadline: 60 })).stdout;
   const folder = dirname(runCachePath);
-  /** As `oc` would: it writes below HOME, and says what was there. */
+  /** Acts like `oc`: writes under HOME, and prints what was already there. */
   const useHome = (): Promise<string> => onHost(`${clusterShell}\nls -A "$HOME"; : >"$HOME/groups"`);
   async function whileLocked(work: () => Promise<void>): Promise<void> {
     const lock = await lockAll([masterHost(target(0))], "a", calm);
@@ -123,19 +121,19 @@ describe("the run's cache", () => {
   }
   afterEach(() => onHost(`rm -rf ${folder} /run/lock/other`));
 
-  it("is shared by the commands of a run, and by no others", async () => {
+  it("is shared by the commands of one run, and by no others", async () => {
     assert.deepEqual([await useHome(), await useHome(), await onHost(`find ${folder} -type f || :`)], ["", "", ""]);
     await onHost(`mkdir -p -m 700 ${folder} ${runCachePath}; : >${runCachePath}/of-a-killed-run`);
     await whileLocked(async () => assert.deepEqual([await useHome(), await useHome()], ["", "groups\n"]));
     assert.deepEqual([await useHome(), await onHost(`ls -A ${folder}`)], ["", ""]);
   });
-  it("is root's alone", () =>
+  it("is accessible only to root", () =>
     whileLocked(async () => assert.equal(await onHost(`stat -c %a ${folder} ${runCachePath}`), "700\n700\n")));
   for (const [what, make] of [
     ["somebody else's folder", `mkdir -p ${runCachePath}; chown nobody ${folder}`],
     ["a link", `mkdir -p /run/lock/other/run; ln -s other ${folder}`],
   ])
-    it(`is neither used nor emptied where its name is ${what}`, async () => {
+    it(`is neither used nor emptied if its path is ${what}`, async () => {
       await onHost(`${make}; : >${runCachePath}/theirs`);
       await whileLocked(async () => assert.deepEqual([await useHome(), await useHome()], ["", ""]));
       assert.equal(await onHost(`ls -A ${runCachePath}`), "theirs\n");
@@ -143,7 +141,7 @@ describe("the run's cache", () => {
 });
 
 describe("several runs at once", () => {
-  it("exactly one of six works, whatever its order and its names; the others are told who it is", async () => {
+  it("exactly one of six runs gets the lock, regardless of host order and names, and the others see its owner", async () => {
     const all = [0, 1, 2].map((n) => target(n));
     const started = Array.from({ length: 6 }, (_, n) => {
       const renamed = all.map((entry) => ({ ...entry, name: `${n}-${entry.name}` }));
@@ -163,7 +161,7 @@ describe("several runs at once", () => {
     await freeAt(2);
   });
 
-  it("who cannot have all of them keeps none", async () => {
+  it("a run that cannot lock all hosts releases every lock", async () => {
     const run = begin({ masters: [target(1)] });
     assert.equal((await run.answer()).did, "locked");
     const other = begin({ masters: [target(0), target(1), target(2)] });
@@ -172,7 +170,7 @@ describe("several runs at once", () => {
     assert.deepEqual([await isFree(1), await isFree(2)], [false, true]);
   });
 
-  it("an orphan on this machine, whose engine answers no more, is waited for; a run whose engine answers is not", async () => {
+  it("waits for a local run whose engine has died, but not for one whose engine still responds", async () => {
     const engine = createServer((socket) => socket.destroy());
     await new Promise<void>((resolve) => engine.listen(0, "127.0.0.1", resolve));
     const at = engine.address();
@@ -190,7 +188,7 @@ describe("several runs at once", () => {
 });
 
 describe("an owner that is gone", () => {
-  it("killed: the lock is free at once", async () => {
+  it("if it is killed, the lock is free immediately", async () => {
     const run = begin();
     assert.equal((await run.answer()).did, "locked");
     assert.equal(await isFree(0), false);
@@ -199,13 +197,13 @@ describe("an owner that is gone", () => {
     assert.ok((await freeAt(0)) - killed < (calm.freed * 1000) / 2);
   });
 
-  it("behind a link that is half-open: it knows before the host frees the lock, and the host does so by itself", async () => {
+  it("on a half-open connection, it notices the loss before the host frees the lock automatically", async () => {
     const link = await new FreezableLink(place(0).port).listen();
     links.push(link);
     const times = await hasty();
     const run = begin({ masters: [target(0, { port: link.port })], times });
     assert.equal((await run.answer()).did, "locked");
-    // held for longer than a host waits: the answers come
+    // The lock is held beyond the host's timeout, because the heartbeats still arrive.
     await sleep(times.freed * 1000 + 1000);
     assert.equal((await run.told("prove")).did, "prove");
     const free = freeAt(0);
@@ -221,7 +219,7 @@ describe("an owner that is gone", () => {
     (await lockAll([masterHost(target(0))], "b", calm)).release();
   });
 
-  it("asleep between the permission and the command: it does not send it, whoever has worked meanwhile", async () => {
+  it("if it is suspended between verifying the lock and sending a command, it does not send the command", async () => {
     const run = begin({ masters: [target(0), target(1)], times: await hasty() });
     assert.equal((await run.answer()).did, "locked");
     assert.equal((await run.told("work")).did, "work");
@@ -240,12 +238,12 @@ describe("an owner that is gone", () => {
     other.release();
   });
 
-  it("asleep for a moment only: it asks, and goes on", async () => {
+  it("if it is suspended only briefly, it verifies the lock again and continues", async () => {
     const { freed } = await hasty();
     const run = begin({ times: { ...calm, freed: 2 * freed } });
     assert.equal((await run.answer()).did, "locked");
     const woken = run.told("sleep");
-    // more than a third, after which it must ask, and not all of it
+    // The pause is over a third of the timeout, which forces a new verification, but under the full timeout.
     await sleep(800 * freed);
     run.child.kill("SIGCONT");
     assert.equal((await woken).did, "sleep");
@@ -253,8 +251,8 @@ describe("an owner that is gone", () => {
   });
 });
 
-describe("the lock in the way of others", () => {
-  it("one session a connection (MaxSessions 1) is enough for the lock and the work beside it", async () => {
+describe("side effects of the lock", () => {
+  it("one session per connection (MaxSessions 1) is enough for both the lock and other commands", async () => {
     const narrow = await startMaster(place(0), ["MaxSessions 1"]);
     try {
       const knownHosts = narrow.knownHosts(`* ${narrow.hostKey("ed25519")}`);
@@ -267,7 +265,7 @@ describe("the lock in the way of others", () => {
     }
   });
 
-  it("its file is root's alone, whatever it was before: who can open it can lock it", async () => {
+  it("the lock file is made accessible only to root, because anyone who can open it can lock it", async () => {
     const host = masterHost(target(2));
     const run = (script: string) => host.run(script, { what: "", deadline: 60 });
     await run(`: >>${lockPath}; chmod 666 ${lockPath}`);
@@ -280,7 +278,7 @@ describe("the lock in the way of others", () => {
   });
 });
 
-it("a proof leaves no timer behind, which would keep a finished command alive", async () => {
+it("verifying the lock leaves no timer that would keep a finished process alive", async () => {
   const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
   const lock = await lockAll([masterHost(target(0))], "a", calm);
   const before = timers();

@@ -31,7 +31,7 @@ const hereIs = (over: Partial<JudgingMachine> = {}): JudgingMachine => ({
 const rebooted = hereIs({ boot: "cc33", bootedAt: Date.parse("2026-11-30T10:16:00Z"), startOf: () => undefined });
 
 describe("the line in the lock file", () => {
-  it("is read back as it was written, with the holder that the host adds", () => {
+  it("is parsed as it was written, with the holder that the host appends", () => {
     const word = fc.stringMatching(/^[\w.@+-]{1,20}$/);
     const hex = fc.stringMatching(/^[0-9a-f]{16}$/);
     const number = fc.nat().map(String);
@@ -64,7 +64,7 @@ describe("the line in the lock file", () => {
         (first, holder) => {
           const line = `${ownerLine(first)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
           const read = readLockLine(line);
-          // the last @ parts user and host
+          // The last @ separates the user from the host.
           assert.ok(read !== undefined);
           assert.equal(ownerInWords(read.owner), ownerInWords(first));
           assert.deepEqual([read.owner.origin, read.holder], [first.origin, holder]);
@@ -72,17 +72,17 @@ describe("the line in the lock file", () => {
       ),
     );
   });
-  it("of earlier versions has an owner of whom nothing can be proved", () => {
+  it("from an earlier version has an owner without process details", () => {
     const read = readLockLine("run 1-a of ops@desk, process 42, since 2026-11-30T10:15:00.000Z");
     assert.deepEqual(read, { owner: { ...owner, run: "1-a", origin: undefined }, holder: undefined });
   });
-  it("of somebody else is none", () => {
+  it("from another program has no owner", () => {
     for (const line of ["", " ", "hello", `${ownerLine(owner)}; and more`, `x ${ownerLine(owner)}`, "run a of b"])
       assert.equal(readLockLine(line), undefined, line);
   });
 });
 
-describe("is the owner gone?", () => {
+describe("deciding whether the owner is gone", () => {
   const table: [
     what: string,
     owner: LockOwner | undefined,
@@ -193,26 +193,26 @@ describe("is the owner gone?", () => {
       assert.equal(verdict.gone, gone, JSON.stringify(verdict));
       assert.match(verdict.gone ? verdict.proof : verdict.why, says);
     });
-  it("addresses as ss writes them", () => {
+  it("parses addresses in the formats that ss prints", () => {
     const forms = ["10.0.0.9:5", "[::ffff:10.0.0.9]:5", "[fe80::1]%eth0:5", "[2001:db8::1]:5", "::ffff:10.0.0.9:5"];
     assert.deepEqual(forms.map(peerAddress), ["10.0.0.9", "10.0.0.9", "fe80::1", "2001:db8::1", "10.0.0.9"]);
   });
 });
 
-describe("a look at the lock", () => {
+describe("inspecting the lock", () => {
   const line = `${ownerLine(owner)}; holder 900 start 55 `;
   const held = (...more: string[]) => readLockFacts(["state held", `line ${line}`, ...more, ""].join("\n"));
   const holdersOf = (look: ReturnType<typeof readLockFacts>) =>
     look.state === "held" ? look.holders.map(({ pid }) => pid) : "free";
 
-  it("the kernel says whose the lock is; else the line does; who only tries is none", () => {
+  it("takes the holder from the kernel, or else from the lock file, and ignores processes that only try to lock", () => {
     assert.deepEqual(holdersOf(held("open 900 55 yes sh", "open 901 60 no sh")), [900]);
     assert.deepEqual(holdersOf(held("open 900 55 no sh", "open 901 60 no sh")), [900]);
     assert.deepEqual(holdersOf(held("open 900 56 yes sh")), []);
     const old = readLockFacts(`state held\nline ${ownerInWords(owner)} \nopen 900 55 no sh\nopen 901 60 no cat\n`);
     assert.deepEqual(holdersOf(old), [900, 901]);
   });
-  it("nobody who can be named: not cleared, however gone the owner is", () => {
+  it("does not clear the lock if no holder can be identified, even if the owner is gone", () => {
     const look = held(
       "open 901 60 no sh",
       'sock CLOSE-WAIT 0 0 10.0.0.1:22 10.0.0.9:50000 users:(("sshd",pid=800,fd=4))',
@@ -225,7 +225,7 @@ describe("a look at the lock", () => {
     '(("sshd",800,4))',
     '(("sshd-session",pid=801,fd=7),("sshd-session",pid=800,fd=7))',
   ])
-    it(`its connection is that of an sshd among its ancestors: ${users}`, () => {
+    it(`finds the holder's connection through an sshd among its ancestors: ${users}`, () => {
       const sockets = [
         'sock LISTEN 0 128 *:22 *:* users:(("sshd",pid=800,fd=3))',
         'sock ESTAB 0 0 10.0.0.1:22 10.0.0.7:1 users:(("sshd",pid=80,fd=4)) timer:(keepalive,9min,0)',
@@ -242,7 +242,7 @@ describe("a look at the lock", () => {
         "  on the master by process 900 (sh), through SSH from 10.0.0.9:50000 (does not acknowledge what is sent: 4 times so far, next in 1.2sec)",
       ]);
     });
-  it("what a host makes up is shown harmless, and an answer that is none is told", () => {
+  it("escapes text from the host, and reports output that cannot be parsed", () => {
     const evil = readLockFacts("state held\nline \x1b[2J\x1b]0;gotcha\x07\u202e\nopen 900 55 yes \x1b[31msh\n");
     const shown = showLock(evil, hereIs()).join("\n");
     assert.doesNotMatch(shown, /[\x00-\x09\x0b-\x1f\u202e]/);

@@ -1,4 +1,4 @@
-/** The program as one file: on a small checkout of its own, and as this checkout has it. */
+/** Tests bundling the program into one file, with a small fake checkout and with the real one. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -38,7 +38,7 @@ describe("a small checkout", () => {
     assert.equal(readFileSync(join(root, cache, bundle), "utf8"), "kept");
   });
 
-  it("an edited source gives the new behaviour; the old bundle goes, another entry's stays", () => {
+  it("loads an edited source, deletes its old bundle, and keeps the bundle of another entry", () => {
     loadBundled("providers/word.ts", root);
     loadedWord();
     const [old = "", other = ""] = bundles().toSorted();
@@ -47,7 +47,7 @@ describe("a small checkout", () => {
     assert.deepEqual([bundles().length, bundles().includes(old), bundles().includes(other)], [2, false, true]);
   });
 
-  it("other versions of the packages make another bundle", () => {
+  it("is bundled again when the package versions change", () => {
     loadedWord();
     const before = bundles();
     write("package-lock.json", '{ "version": "2" }');
@@ -55,17 +55,17 @@ describe("a small checkout", () => {
     assert.notDeepEqual(bundles(), before);
   });
 
-  it("its sources are used where the cache cannot be made", () => {
+  it("falls back to its sources if the cache cannot be created", () => {
     write("node_modules/.cache", "");
     assert.equal(loadedWord(), "first");
   });
 
-  it("and where there is no esbuild", () => {
+  it("falls back to its sources if esbuild is missing", () => {
     rmSync(join(root, "node_modules/esbuild"));
     assert.deepEqual([loadedWord(), bundles()], ["first", []]);
   });
 
-  it("a fault in a source is told by Node, and no older bundle runs in its place", () => {
+  it("lets Node report an error in a source file, and does not run an older bundle instead", () => {
     loadedWord();
     write("components/entry.ts", 'export { word } from "../providers/missing.ts";\n');
     assert.throws(loadedWord, /Cannot find module .*missing\.ts/);
@@ -85,14 +85,14 @@ describe("this checkout", () => {
     );
   });
 
-  it("can be required from its sources where the engine has set up ts-node", () => {
+  it("can be loaded from its sources when the engine has set up ts-node", () => {
     const script = `require.extensions[".ts"] = () => { throw new Error("ts-node"); };
 console.log(typeof require("./components/control-plane.mjs").ControlPlane);`;
     const words = ["--no-warnings", "--input-type=commonjs", "-e", script];
     assert.equal(execFileSync(process.execPath, words, { cwd: codeFolder, encoding: "utf8" }), "function\n");
   });
 
-  it("asks where it lies in one file only, and only in the way that a bundle answers", () => {
+  it("uses import.meta in only one file, and only in the form that the bundle supports", () => {
     const uses = ["providers", "components"].flatMap((folder) =>
       readdirSync(join(codeFolder, folder), { recursive: true, encoding: "utf8" })
         .filter((name) => name.endsWith(".ts"))

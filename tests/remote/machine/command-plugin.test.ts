@@ -1,7 +1,4 @@
-/**
- * The plugin of @pulumi/command, looked for in folders made here: the plugin itself cannot be had where this was
- * written.
- */
+/** Tests the search for the @pulumi/command plugin with fake files, because the real plugin may not be available. */
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,7 +14,7 @@ const { dependencies } = JSON.parse(readFileSync(join(import.meta.dirname, "../.
 };
 const version = dependencies["@pulumi/command"] ?? "";
 
-/** A file named like the plugin in a new folder. */
+/** Creates a file with the plugin's name in a new folder. */
 function makePlugin(parts: readonly string[], mode = 0o755): string {
   const place = join(folder, ...parts);
   mkdirSync(place, { recursive: true });
@@ -36,14 +33,14 @@ const haproxy = {
   restart: false,
 };
 
-describe("where it is found", () => {
-  it("among the engine's plugins, in exactly the version of the SDK", () => {
+describe("finding the plugin", () => {
+  it("finds it among the engine's plugins, only in the exact version of the SDK", () => {
     const file = makePlugin(["right", "plugins", `resource-command-v${version}`]);
     assert.equal(commandPlugin({ PULUMI_HOME: home("right"), PATH: "/nowhere" }), file);
     makePlugin(["other", "plugins", "resource-command-v1.0.0"]);
     assert.equal(commandPlugin({ PULUMI_HOME: home("other"), PATH: "/nowhere" }), undefined);
   });
-  it("on PATH, before that; not when the engine is told to ignore PATH", () => {
+  it("prefers PATH, unless the engine is configured to ignore PATH", () => {
     const file = makePlugin(["bin"]);
     const PATH = `/nowhere::${home("bin")}`;
     assert.equal(commandPlugin({ PATH, PULUMI_HOME: home("right") }), file);
@@ -51,7 +48,7 @@ describe("where it is found", () => {
       assert.equal(commandPlugin({ PATH, PULUMI_HOME: home("none"), PULUMI_IGNORE_AMBIENT_PLUGINS: yes }), undefined);
     assert.equal(commandPlugin({ PATH, PULUMI_HOME: home("none"), PULUMI_IGNORE_AMBIENT_PLUGINS: "0" }), file);
   });
-  it("what is no program is not it", () => {
+  it("ignores anything that is not an executable file", () => {
     makePlugin(["plain", "plugins", `resource-command-v${version}`], 0o644);
     assert.equal(commandPlugin({ PULUMI_HOME: home("plain") }), undefined);
     mkdirSync(join(folder, "odd/plugins", `resource-command-v${version}`, "pulumi-resource-command"), {
@@ -61,10 +58,10 @@ describe("where it is found", () => {
   });
 });
 
-describe("what is told where it is missing", () => {
+describe("reporting a missing plugin", () => {
   const absent = { PULUMI_HOME: home("none"), PATH: "/nowhere" };
 
-  it("who needs it, where it was looked for, how to get it with internet and without", () => {
+  it("shows what needs it, where it was searched for, and how to install it with and without internet access", () => {
     const missing = missingCommandPlugin({ loadBalancers: { f5, lb: haproxy, aws: f5 } }, absent);
     assert.equal(missing?.hopeless, false);
     for (const part of [
@@ -78,13 +75,13 @@ describe("what is told where it is missing", () => {
       assert.ok(missing.told.includes(part), `${part}\nis not in\n${missing.told}`);
     assert.doesNotMatch(missing.told, /hunter2|loadBalancers\.lb\b/);
   });
-  it("hopeless only where the engine may not fetch it", () => {
+  it("is fatal only if the engine may not download the plugin", () => {
     const asked = (value: string) =>
       missingCommandPlugin({ loadBalancers: { f5 } }, { ...absent, PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: value })
         ?.hopeless;
     assert.deepEqual(["1", "true", "", "0", "false"].map(asked), [true, true, false, false, false]);
   });
-  it("nothing, where it is there or nobody needs it", () => {
+  it("reports nothing if the plugin is installed or not needed", () => {
     makePlugin(["there", "plugins", `resource-command-v${version}`]);
     assert.equal(missingCommandPlugin({ loadBalancers: { f5 } }, { ...absent, PULUMI_HOME: home("there") }), undefined);
     assert.equal(missingCommandPlugin({ loadBalancers: { lb: haproxy } }, absent), undefined);

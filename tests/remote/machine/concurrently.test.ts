@@ -4,7 +4,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import fc from "fast-check";
 import { runConcurrently, withWorkBeside } from "../../../providers/remote/machine/concurrently.ts";
 
-/** Work that takes some turns of the event loop; what is there tells how many run at once. */
+/** Runs fake tasks that take a few event loop turns, and tracks how many run at once. */
 class Yard {
   running = 0;
   most = 0;
@@ -21,8 +21,8 @@ class Yard {
   }
 }
 
-describe("pooled", () => {
-  it("all of it, in any mix of lengths: results in order, the bound reached and never exceeded", async () => {
+describe("runConcurrently", () => {
+  it("runs all tasks, returns results in order, and reaches but never exceeds the limit", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 30 }),
@@ -45,20 +45,20 @@ describe("pooled", () => {
     );
   });
 
-  it("the next begins as soon as one has ended, whatever takes long", async () => {
+  it("starts the next task as soon as any task finishes", async () => {
     const yard = new Yard();
     await runConcurrently([40, 1, 1, 1, 1, 1], 2, (turns) => yard.work(turns === 40 ? 0 : yard.begun.length, turns));
     assert.equal(yard.ended.at(-1), 0);
   });
 
-  it("after a failure none begins, those that run are waited for, and the failure is told", async () => {
+  it("after a failure, starts no new task, waits for the running ones, and throws the error", async () => {
     const yard = new Yard();
     const failing = runConcurrently([9, 1, 9, 1, 1], 3, (turns) => yard.work(yard.begun.length, turns, turns === 1));
     await assert.rejects(failing, { message: "1 failed" });
     assert.deepEqual([yard.running, yard.begun, yard.ended], [0, [0, 1, 2], [1, 0, 2]]);
   });
 
-  it("several failures are one error with every message", async () => {
+  it("combines several failures into one error with every message", async () => {
     const yard = new Yard();
     const failing = runConcurrently([0, 1, 2], 3, (at) => yard.work(at, 2, at !== 1));
     await assert.rejects(failing, {
@@ -68,18 +68,18 @@ describe("pooled", () => {
     });
   });
 
-  it("what throws at once counts as a failure too", async () => {
+  it("treats a synchronous exception as a failure too", async () => {
     const thrower = (): Promise<void> => {
       throw new Error("at once");
     };
     await assert.rejects(runConcurrently([1], 1, thrower), { message: "at once" });
   });
 
-  it("nothing to do", async () => assert.deepEqual(await runConcurrently([], 3, () => Promise.resolve(1)), []));
+  it("accepts an empty list", async () => assert.deepEqual(await runConcurrently([], 3, () => Promise.resolve(1)), []));
 });
 
-describe("work beside other work", () => {
-  /** Both take so many turns; the work is 0, and what it begins is 1. */
+describe("a background task", () => {
+  /** Runs the main task (0) and its background task (1), each for the given number of turns. */
   const both = (yard: Yard, turns: readonly [number, number], failing: readonly number[] = []): Promise<void> =>
     withWorkBeside(async (begin) => {
       begin(async () => {
@@ -98,12 +98,12 @@ describe("work beside other work", () => {
     [0, [1, 9]],
     [1, [9, 1]],
   ] as const)
-    it(`the failure of ${failing} is told when the other has ended`, async () => {
+    it(`the failure of task ${failing} is thrown after the other task has finished`, async () => {
       const yard = new Yard();
       await assert.rejects(both(yard, turns, [failing]), { message: `${failing} failed` });
       assert.deepEqual(yard.ended, [failing, 1 - failing]);
     });
 
-  it("both failures are one error", () =>
+  it("two failures are combined into one error", () =>
     assert.rejects(both(new Yard(), [1, 9], [0, 1]), { name: "AggregateError", message: "0 failed\n1 failed" }));
 });

@@ -1,4 +1,4 @@
-/** Where the seconds of a run go: how they are written, and how the benchmark adds them up. */
+/** Tests how a run's timings are written, and how the benchmark adds them up. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -26,7 +26,7 @@ function takingSeconds(seconds: number): Promise<string> {
 const linesOfTimings = (timings: readonly Timing[]): string =>
   timings.map((timing) => `${JSON.stringify(timing)}\n`).join("");
 
-it("a line for each piece of work, one that fails too, in a private file", async () => {
+it("writes one line per task, including failed tasks, to a private file", async () => {
   assert.equal(await withTiming("look", "hosts", () => takingSeconds(2)), "done");
   const failing = (): Promise<never> => takingSeconds(1).then(() => Promise.reject(new Error("blocked")));
   await assert.rejects(withTiming("step", "drain", failing), { message: "blocked" });
@@ -40,7 +40,7 @@ it("a line for each piece of work, one that fails too, in a private file", async
   assert.equal(statSync(file).mode & 0o777, 0o600);
 });
 
-it("the work is done where nobody asks, and where the file cannot be written", async () => {
+it("still runs the task if profiling is disabled or the file cannot be written", async () => {
   Reflect.deleteProperty(process.env, timingsVariable);
   assert.equal(await withTiming("step", "drain", () => takingSeconds(1)), "done");
   process.env[timingsVariable] = join(folder, "missing/timings.jsonl");
@@ -48,7 +48,7 @@ it("the work is done where nobody asks, and where the file cannot be written", a
   assert.deepEqual(readdirSync(folder), []);
 });
 
-it("a second counts once: for the steps, else for the looks, else for the engine", () => {
+it("counts each second once: for steps, or else for collecting facts, or else for the engine", () => {
   const timings: [of: Timing["of"], what: string, from: number, until: number][] = [
     ["step", "backup", 12, 14],
     ["step", "backup", 10, 20],

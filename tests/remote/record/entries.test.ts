@@ -1,4 +1,4 @@
-/** The record's lines, and what is read back from them. */
+/** Tests writing and parsing the lines of the audit record. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -46,7 +46,7 @@ const only = (...entries: RecordEntry[]) => read(...entries).runs[0] ?? assert.f
 
 describe("a line", () => {
   const texts = fc.string({ unit: "binary", maxLength: 3000 });
-  it("is one line of printable ASCII, and comes back as it was", () => {
+  it("is printable ASCII without newlines, and parses back to the same entry", () => {
     fc.assert(
       fc.property(texts, texts, (what, script) => {
         const entry = command(1, what, script);
@@ -56,7 +56,7 @@ describe("a line", () => {
       }),
     );
   });
-  it("of a journal is never longer than every logger takes, whatever it holds, and says what it is of", () => {
+  it("for a journal always fits in one logger message, and still identifies its entry", () => {
     fc.assert(
       fc.property(texts, texts, fc.array(fc.string({ minLength: 1, maxLength: 253 }), { maxLength: 40 }), (a, b, c) => {
         for (const entry of [command(1, a, b), { ...begin, leaves: c, stays: c, user: a }]) {
@@ -70,16 +70,16 @@ describe("a line", () => {
       { numRuns: 200 },
     );
   });
-  it("that is short enough is the same in a journal", () =>
+  it("is unchanged in a journal if it is short enough", () =>
     assert.equal(journalLineOf(command(1, "x")), recordLineOf(command(1, "x"))));
-  it("of a long command keeps its beginning and its end in a journal", () => {
+  it("for a long command keeps the command's start and end in a journal", () => {
     const kept = JSON.parse(journalLineOf(command(1, "x", `first ${"-".repeat(3000)} last`))) as { command: string };
     assert.match(kept.command, /^first -+\.\.\..*- last$/);
   });
 });
 
-describe("a command that is kept", () => {
-  it("has nothing that looks secret, not even of a key's block whose end is missing", () => {
+describe("a recorded command", () => {
+  it("has all likely secrets masked, even in a key block without an END line", () => {
     const script = [
       "stats auth admin:hunter2",
       "curl https://ops:hunter3@example.com/",
@@ -95,19 +95,19 @@ describe("a command that is kept", () => {
     assert.doesNotMatch(kept, /hunter|aHVudGVy/);
     assert.match(kept, /^systemctl reload haproxy$/m);
   });
-  it("keeps 2,000 characters: its beginning and its end", () => {
+  it("is cut to 2,000 characters, from its start and its end", () => {
     const kept = maskedCommand(`first\n${"echo -\n".repeat(5000)}etcdctl member remove 29f8`);
     assert.match(kept, /^first\n[^]*\n… \d+ characters left out …\n[^]*etcdctl member remove 29f8$/);
     assert.ok(kept.length < 2100);
   });
-  it("a reason is one line, without the host's own words", () => {
+  it("a recorded reason is one line, without the host's output", () => {
     assert.equal(maskedReason("x on y failed: exit 1; last lines:\n  | LABCANARY"), "x on y failed: exit 1");
     assert.equal(maskedReason("first\nsecond"), "first");
     assert.doesNotMatch(maskedReason("seen: password=LABCANARY"), /LABCANARY/);
   });
 });
 
-describe("read back", () => {
+describe("parsing the record", () => {
   const table: [end: string, entries: RecordEntry[], isAlive: boolean][] = [
     ["failed", [begin, stepBegins(1), stepEnds(1), runEnds], false],
     ["killed in FlannelNetwork 2/4 on node-1", [begin, stepBegins(1), stepEnds(1), stepBegins(2)], false],
@@ -119,7 +119,7 @@ describe("read back", () => {
   for (const [end, entries, isAlive] of table)
     it(end, () => assert.equal(runEndInWords(only(...entries), isAlive), end));
 
-  it("half lines, others' lines and kinds of a later version are passed over, and the first two counted", () => {
+  it("skips and counts partial and foreign lines, and skips unknown kinds from a later version", () => {
     const lines = [
       recordLineOf(begin).slice(0, 40),
       "",
@@ -131,19 +131,19 @@ describe("read back", () => {
     const { runs, unread } = readRecord(lines);
     assert.deepEqual([runs.length, unread], [1, 3]);
   });
-  it("what began in a gap is known by its end; a number or a text that is none is no line of ours", () => {
+  it("reconstructs a missing begin entry from its end entry, and rejects fields of the wrong type", () => {
     const run = only(stepEnds(1), commandEnds(2, "draining"));
     assert.match([...runStory(run, false, true)].join("\n"), /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/);
     for (const wrong of [{ seconds: "1" }, { title: {} }])
       assert.equal(readRecord([recordLineOf({ ...stepEnds(1), ...wrong } as never)]).unread, 1);
   });
-  it("a first line that a journal has shortened tells who leaves", () => {
+  it("finds the leaving hosts in a first line that was shortened for a journal", () => {
     const stays = Array.from({ length: 9 }, (_, n) => `master-${n}.${"x".repeat(100)}.example.com`);
     const { runs } = readRecord([journalLineOf({ ...begin, stays })]);
     assert.deepEqual(runs[0]?.begin?.leaves, ["master-3"]);
     assert.equal(runs[0].begin.stays.length, 1);
   });
-  it("runs beside each other are kept apart", () => {
+  it("keeps concurrent runs separate", () => {
     const other = (entry: RecordEntry): RecordEntry => ({ ...entry, run: "other" });
     const { runs } = read(begin, other(begin), stepBegins(1), other(stepBegins(1)), other(stepEnds(1)));
     assert.deepEqual(
@@ -154,7 +154,7 @@ describe("read back", () => {
       ],
     );
   });
-  it("the table says who, from where, by which program, and how it ended", () => {
+  it("the table shows each run's user, machine, program version and result", () => {
     const [heads = "", row = ""] = runTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
     assert.match(heads, /^run +began \(UTC\) +who +program +change +steps +commands +end$/);
     assert.match(
@@ -162,7 +162,7 @@ describe("read back", () => {
       /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}retired: master-3 +1 +1 +failed$/,
     );
   });
-  it("a run is told step by step, with its commands; nothing of it moves the cursor", () => {
+  it("a run is shown step by step with its commands, without terminal control characters", () => {
     const run = only(
       begin,
       stepBegins(1),

@@ -1,7 +1,4 @@
-/**
- * The record of a run against a real sshd: `logger` is a shim first on its PATH that writes into a file; the lab has a
- * journald.
- */
+/** Tests a run's audit record against a real sshd, with a fake `logger` that writes to a file. The lab tests journald. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
@@ -43,7 +40,7 @@ const quick = { deadline: 60 };
 const journalSummary = () => parseEntries(recorder.journal()).map(entrySummary);
 
 describe("the transcript", () => {
-  it("has every step and command that changes something, before and after; questions are not in it; 0600 in 0700", async () => {
+  it("records the start and end of every step and changing command, but no queries, in a private file", async () => {
     await candidate.begin();
     await candidate.step("node-1", "edit", async () => {
       await candidate.host("node-1").ask("echo seen", { what: "asking for x", ...quick });
@@ -71,7 +68,7 @@ describe("the transcript", () => {
     assert.deepEqual([first.leaves, first.stays], [["master-3"], ["master-0", "master-1"]]);
   });
 
-  it("a line is there before its command is sent", async () => {
+  it("has a command's line before the command is sent", async () => {
     await candidate.begin();
     const seen = await candidate.step("node-1", "edit", () =>
       candidate.host("node-1").run(`cat ${candidate.path}`, { what: "draining y", ...quick }),
@@ -83,7 +80,7 @@ describe("the transcript", () => {
     ]);
   });
 
-  it("says how a command came out", async () => {
+  it("records the outcome of each command", async () => {
     await candidate.begin();
     const host = candidate.host("node-1");
     const { port, free } = await deafPort();
@@ -111,7 +108,7 @@ describe("the transcript", () => {
     );
   });
 
-  it("a step that fails says so in one line; one whose host goes apart is left behind; the run has failed", async () => {
+  it("records a failed step in one line, a skipped host as left behind, and the run as failed", async () => {
     await candidate.begin();
     const failing = () =>
       candidate.host("node-1").run("printf 'LAB%s\\n' CANARY >&2; exit 1", { what: "restarting x", ...quick });
@@ -131,7 +128,7 @@ describe("the transcript", () => {
     assert.doesNotMatch(candidate.text(), /LABCANARY/);
   });
 
-  it("keeps no secret: not those that are named, not keys, not what looks like one, not what is sent to a command's input", async () => {
+  it("contains no declared secrets, keys, likely secrets, or command input", async () => {
     await candidate.begin();
     const script = `: LABCANARY1
 : password=LABCANARY2
@@ -148,7 +145,7 @@ cat >/dev/null`;
     }
   });
 
-  it("steps beside each other each have their own commands", async () => {
+  it("assigns commands to the right step when steps run concurrently", async () => {
     await candidate.begin();
     await Promise.all(
       Array.from({ length: 5 }, (_, n) =>
@@ -173,7 +170,7 @@ cat >/dev/null`;
     assert.equal(run.steps.size, 5);
   });
 
-  it("is appended to, run after run, after half a line too; what was open to others is closed to them", async () => {
+  it("is appended to by each run, even after a partial line, and is made private if it was not", async () => {
     await candidate.begin();
     candidate.record.end();
     writeFileSync(candidate.path, '{"at":', { flag: "a" });
@@ -188,14 +185,14 @@ cat >/dev/null`;
 });
 
 describe("a transcript that cannot be written", () => {
-  it("refuses the run before anything is touched", () => {
+  it("causes a refusal before anything is changed", () => {
     mkdirSync(candidate.path, { recursive: true });
     assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /EISDIR.*nothing was touched/ });
     rmSync(candidate.path, { recursive: true });
     symlinkSync("/dev/null", candidate.path);
     assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /ELOOP/ });
   });
-  it("at the run's first line: refused too, and tried again by the next", async () => {
+  it("causes a refusal if the run's first line fails, and is tried again on the next attempt", async () => {
     candidate.record.prepare();
     rmSync(candidate.path);
     mkdirSync(candidate.path);
@@ -205,7 +202,7 @@ describe("a transcript that cannot be written", () => {
     await candidate.record.begin(subject);
     assert.deepEqual(candidate.lines(), ["run begin"]);
   });
-  it("in the middle: the step in hand is done, it is told once and loudly, and no other is begun until it can be written", async () => {
+  it("during a run lets the current step finish, warns once, and blocks further steps until it is writable", async () => {
     await candidate.begin();
     const before = candidate.text();
     const did = await candidate.step("node-1", "first", async () => {
@@ -230,7 +227,7 @@ describe("a transcript that cannot be written", () => {
 });
 
 describe("a host's journal", () => {
-  it("hears whose run it is, of the step before its first change there, and of what came of it; costs no command of its own", async () => {
+  it("gets the run's first line, and each step's start and result, without an extra command", async () => {
     await candidate.begin();
     const { stdout } = await candidate.step("master-0", "restart", async () => {
       await candidate.host("lb-0").run("true", { what: "draining y", ...quick });
@@ -244,7 +241,7 @@ describe("a host's journal", () => {
     const commands = candidate.connections.stats.commands;
     await candidate.host("lb-0").ask("true", { what: "asking", ...quick });
     await candidate.connections.tellJournals();
-    // lb-0 had a question to carry it, master-0 had not
+    // The lines for lb-0 were sent with a query. Those for master-0 needed a separate command.
     assert.equal(candidate.connections.stats.commands, commands + 2);
     assert.deepEqual(journalSummary().slice(5), [
       "step end restart done",
@@ -255,14 +252,14 @@ describe("a host's journal", () => {
     assert.equal(candidate.connections.stats.commands, commands + 2);
   });
 
-  it("a host that only answers questions hears nothing", async () => {
+  it("gets no lines if the host is only queried", async () => {
     await candidate.begin();
     await candidate.step("node-1", "edit", () => candidate.host("node-1").ask("true", { what: "asking", ...quick }));
     await candidate.connections.tellJournals();
     assert.deepEqual(journalSummary(), []);
   });
 
-  it("does not touch the command: its input, output, exit code, variables and shell options", async () => {
+  it("does not affect the command's input, output, exit code, variables or shell options", async () => {
     await candidate.begin();
     const script = 'cat; echo "${j-unset} ${t-unset} $-"; echo said >&2; exit 3';
     const options = { what: "changing", ...quick, ok: [3], stdin: "input\n" };
@@ -286,7 +283,7 @@ describe("a host's journal", () => {
     ["that takes no end", "exec sleep 60", /logger did not end in time/],
   ];
   for (const [what, logger, seen] of flaws)
-    it(`${what} fails nothing, is told once, and is left alone then`, async (context) => {
+    it(`${what} causes no failure, is reported once, and is not written to again`, async (context) => {
       const printed: string[] = [];
       context.mock.method(console, "log", (line: string) => printed.push(line));
       recorder.logger(logger);
@@ -329,7 +326,7 @@ describe("a run that is killed", () => {
     ]);
     return { child, ended };
   };
-  it("is in the record here and on the host, up to what it had begun", async () => {
+  it("is recorded locally and on the host, up to the last action that it started", async () => {
     const { child, ended } = await begun();
     const during = readRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
     child.kill("SIGKILL");
@@ -347,7 +344,7 @@ describe("a run that is killed", () => {
       "step begin second",
     ]);
   });
-  it("by a signal that it can hear: its end is there, and it dies of that signal all the same", async () => {
+  it("by a catchable signal records its end, and still dies from that signal", async () => {
     const { child, ended } = await begun();
     child.kill("SIGINT");
     assert.equal(await ended, "SIGINT");

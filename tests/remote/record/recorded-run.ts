@@ -1,6 +1,4 @@
-/**
- * A run to be killed: does a step, begins another on the host, says so, and waits. Arguments: archive, SSH settings.
- */
+/** A run for tests to kill: it finishes one step, starts another, and waits. Arguments: backup folder, SSH settings. */
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { RecordingRun } from "./recorder.ts";
 

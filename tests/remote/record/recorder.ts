@@ -1,7 +1,4 @@
-/**
- * A host whose journal is a file: `logger` there is a script of this name, first on the PATH of a real sshd. And a
- * run's record beside it.
- */
+/** Test helpers: a real sshd whose PATH starts with a fake `logger` that writes to a file, and a run that records to it. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,9 +13,9 @@ export interface Recorder {
   readonly sshd: Sshd;
   /** The file that `logger` writes into. */
   readonly told: string;
-  /** Replaces `logger`; without a script it is the one that writes. */
+  /** Replaces the fake `logger` with `script`. Without an argument, restores the one that writes to the file. */
   logger(script?: string): void;
-  /** What it was told, one line each; empties it. */
+  /** Returns the logged lines, and empties the file. */
   journal(): string[];
   stop(): Promise<void>;
 }
@@ -45,7 +42,7 @@ export async function startRecorder(): Promise<Recorder> {
 export const parseEntries = (lines: readonly string[]): RecordEntry[] =>
   lines.map((line) => JSON.parse(line) as RecordEntry);
 
-/** A run of its own in a folder of its own. */
+/** A run with its own backup folder. */
 export class RecordingRun {
   readonly archive: string;
   readonly record: RunRecord;
@@ -77,7 +74,7 @@ export class RecordingRun {
   entries(): RecordEntry[] {
     return parseEntries(this.text().split("\n").slice(0, -1));
   }
-  /** Of each line: kind, state, and what it is of. */
+  /** Returns the kind, state and subject of each line. */
   lines(): string[] {
     return this.entries().map((entry) => entrySummary(entry));
   }

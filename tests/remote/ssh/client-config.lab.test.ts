@@ -1,4 +1,4 @@
-/** Hosts are reached as `~/.ssh/config` says, with the real ssh to read it and real sshds to log in to. */
+/** Tests that connections follow `~/.ssh/config`, using the real ssh to read it and real sshds to log in to. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -20,14 +20,14 @@ useEmptyHome();
 const followed: SshSettings = { config: true, become: false };
 const knownLines = [sshd, bastion].map((each) => `[127.0.0.1]:${each.port} ${each.hostKey("ed25519")}\n`);
 
-/** `first` stands in front of what works. */
+/** Writes a working ssh configuration, with the lines in `first` before it. */
 const configure = (first = "", key = sshd.clientKey): void =>
   putInHome({
     ".ssh/known_hosts": knownLines.join(""),
     ".ssh/config": `${first}\nHost jump*\n Port ${bastion.port}\nHost *\n HostName 127.0.0.1\n Port ${sshd.port}\n User ${testUser}\n IdentityFile ${key}\n`,
   });
 
-/** Logs in to each; gives the number of connections that it took. */
+/** Logs in to each host, and returns the number of connections that were opened. */
 async function logIn(names = ["m0"], over: Partial<SshSettings> = {}): Promise<number> {
   const connections = new Connections({ ...followed, ...over });
   try {
@@ -47,7 +47,7 @@ async function wayOf(settings: SshSettings, own: HostLogIn = {}): Promise<string
   return `${route.user}@${route.address}:${route.port} ${route.through?.address ?? "directly"}`;
 }
 
-it("a host's line counts first, then the common settings, then ssh's configuration, and that only if asked", async () => {
+it("a host's own settings override the common ones, which override ssh's configuration, if that is enabled", async () => {
   putInHome({ ".ssh/config": "Host m0\n HostName 10.99.0.8\n User ops\n Port 2222\n ProxyJump jump\n" });
   assert.equal(await wayOf({ become: false }), "root@192.168.55.8:22 directly");
   assert.equal(await wayOf(followed), "ops@10.99.0.8:2222 jump");
@@ -57,23 +57,23 @@ it("a host's line counts first, then the common settings, then ssh's configurati
   assert.equal(await wayOf(followed, { sshAddress: "10.98.0.8" }), "root@10.98.0.8:22 directly");
 });
 
-it("without any of them host keys are looked up in ~/.ssh/known_hosts", async () => {
+it("host keys are looked up in ~/.ssh/known_hosts by default", async () => {
   const { hostKey } = await new SshRoutes({ become: false }).to({ name: "m0", address: "192.168.55.8" });
   assert.deepEqual(hostKey, { files: ["~/.ssh/known_hosts"], names: ["m0", "192.168.55.8"], port: 22 });
 });
 
-it("what it says of the address counts where the name shows no way; another file may be named", async () => {
+it("options for the address apply if those for the name define no route, and another file can be configured", async () => {
   putInHome({ "ssh.cfg": "Host m0\n User ops\nHost 192.168.55.*\n User other\n ProxyJump jump\n" });
   assert.equal(await wayOf({ ...followed, config: "./ssh.cfg" }), "ops@192.168.55.8:22 jump");
 });
 
-it("what it says of every host overrides neither the name nor the address", async () => {
+it("options for all hosts override neither those for the name nor those for the address", async () => {
   const particular = "Host m0 jump\n Port 22\n ProxyJump none\nHost 192.168.55.*\n User ops\n";
   putInHome({ ".ssh/config": `${particular}Host *\n User me\n Port 2222\n ProxyJump jump\n` });
   assert.equal(await wayOf(followed), "ops@192.168.55.8:22 directly");
 });
 
-it("a host key without a port counts, unless there is one with it", async () => {
+it("a known_hosts entry without a port is used unless there is one with the port", async () => {
   configure();
   const withoutPort = `127.0.0.1 ${sshd.hostKey("ed25519")}\n`;
   putInHome({ ".ssh/known_hosts": withoutPort });
@@ -82,7 +82,7 @@ it("a host key without a port counts, unless there is one with it", async () => 
   await assert.rejects(logIn(), /its host key is/);
 });
 
-it("at most five ProxyCommands begin at a time, so that a bastion drops none", async (context) => {
+it("at most five ProxyCommands start at a time, so that a bastion does not drop logins", async (context) => {
   putInHome({ proxy: "echo + >>log; sleep 0.3; echo - >>log" });
   configure("ProxyCommand sh proxy");
   const connections = new Connections(followed);
@@ -98,7 +98,7 @@ it("at most five ProxyCommands begin at a time, so that a bastion drops none", a
   assert.ok(Math.max(...counts) <= 5, counts.join());
 });
 
-it("ssh's defaults are not taken for settings, but the local user is where it is named", async () => {
+it("ssh's defaults are not treated as settings, but an explicit User is, even if it is the local user", async () => {
   putInHome({ ".ssh/config": `Include ${resolve("more")}`, more: `Host m1\n User ${testUser}\n` });
   const config = new ClientConfig(true);
   for (const option of ["user", "hostname", "port", "identityfile"]) assert.ok(!(await config.about("m0")).has(option));
@@ -118,7 +118,7 @@ for (const [line, connections] of [
     assert.equal(await logIn(["m0", "m1"]), connections);
   });
 
-it("any other ProxyCommand is run, without the stack's secrets, and says why it ended", async () => {
+it("any other ProxyCommand is run without the stack's secrets, and its failure is reported", async () => {
   process.env["PULUMI_CONFIG_PASSPHRASE"] = "canary";
   const pipe = 'process.stdin.pipe(require("net").connect(+process.argv[3], process.argv[2])).pipe(process.stdout)';
   putInHome({ "proxy.cjs": `require("fs").writeFileSync("environment", JSON.stringify(process.env)); ${pipe}` });
@@ -131,14 +131,14 @@ it("any other ProxyCommand is run, without the stack's secrets, and says why it 
   await assert.rejects(logIn(), /its ProxyCommand ended with 3: token expired/);
 });
 
-it("host keys are verified whatever it says, those of bastions too", async () => {
+it("host keys, including those of bastions, are verified regardless of the configuration", async () => {
   configure("StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nHost m0\n ProxyJump jump");
   assert.equal(await logIn(), 2);
   putInHome({ ".ssh/known_hosts": knownLines[0] ?? "" });
   await assert.rejects(logIn(), /bastion: .* has no key for jump.*not taken over .*StrictHostKeyChecking/);
 });
 
-it("a host key is found by its alias in any of the files, and any may revoke it", async () => {
+it("a host key is found by its alias in any of the files, and any file can revoke it", async () => {
   configure(`HostKeyAlias first-master\nUserKnownHostsFile ${["a", "b", "c"].map((name) => resolve(name)).join(" ")}`);
   putInHome({ b: `first-master ${sshd.hostKey("ed25519")}\n` });
   assert.equal(await logIn(), 1);
@@ -146,14 +146,14 @@ it("a host key is found by its alias in any of the files, and any may revoke it"
   await assert.rejects(logIn(), /marked @revoked in \S+\/c /);
 });
 
-it("keys are tried in turn, and one that is missing is passed over", async () => {
+it("keys are tried in order, and a missing key file is skipped", async () => {
   keygen("wrong", "ed25519");
   putInHome({ "key of 127.0.0.1": readFileSync(sshd.clientKey) });
   configure("IdentityFile ~/absent\nIdentityFile ~/wrong", '"%d/key of %h"');
   assert.equal(await logIn(), 1);
 });
 
-it("an encrypted key is opened by the passphrase, or found behind many others in the agent", async (context) => {
+it("an encrypted key is decrypted with the passphrase, or found among many other keys in the agent", async (context) => {
   keygen("locked", "ed25519", "secret");
   writeFileSync(join(sshd.folder, "more_keys"), readFileSync("locked.pub"));
   configure(`IdentitiesOnly yes\nIdentityAgent ${resolve("agent")}`, "~/locked");
@@ -171,7 +171,7 @@ it("an encrypted key is opened by the passphrase, or found behind many others in
   await assert.rejects(logIn(["m0"], { agent: false }), /no key to log in with/);
 });
 
-it("a wrong line, a circle and a name that a shell would read are each refused with a sentence", async () => {
+it("an invalid line, a bastion loop and a name with shell characters are each refused with a clear error", async () => {
   configure("\nHostnam x");
   await assert.rejects(logIn(), /ssh does not take its configuration \(\S+config: line 2: Bad configuration option/);
   configure("Host jump1\n ProxyJump jump2\nHost *\n ProxyJump jump1");

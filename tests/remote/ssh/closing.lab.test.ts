@@ -1,10 +1,10 @@
-/** A command that nobody waits for any more must not keep its process alive until its deadline. */
+/** An abandoned command must not keep the process alive until its deadline. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { startSshd } from "../sshd.ts";
 
-test("closing the connections while a command waits for its log-in leaves no timer", async (context) => {
+test("closing the connections while a command waits for its login leaves no timer", async (context) => {
   const sshd = await startSshd();
   context.after(() => sshd.stop());
   const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;

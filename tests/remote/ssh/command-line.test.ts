@@ -1,4 +1,4 @@
-/** What a host's profile sets for its administrators does not reach our commands. */
+/** Variables from a host's shell profile must not affect our commands. */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { type Server, createServer } from "node:http";
@@ -27,7 +27,7 @@ const profile = {
 };
 
 for (const shell of ["dash", "bash"])
-  test(`${shell}: proxies, another cluster and odd locales are gone, the rest stays`, () => {
+  test(`${shell}: removes proxy, cluster and locale variables, and keeps the others`, () => {
     const seen = Object.fromEntries(
       run(shell, "env", profile)
         .split("\n")
@@ -52,7 +52,7 @@ before(async () => {
 });
 after(() => api.close());
 
-test("curl asks the host itself, whatever proxy its profile names", async () => {
+test("curl connects directly, even if the host's profile sets a proxy", async () => {
   const { port } = api.address() as AddressInfo;
   const output = await new Promise<string>((resolve, reject) =>
     execFile(

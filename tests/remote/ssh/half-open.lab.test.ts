@@ -1,7 +1,4 @@
-/**
- * A link that is half open: it carries nothing any more, and nobody closes it. A real sshd behind a proxy that stops
- * forwarding.
- */
+/** Tests a half-open connection, which carries no data but is never closed, with a proxy that stops forwarding. */
 import assert from "node:assert/strict";
 import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";
 import { after, before, test } from "node:test";
@@ -14,7 +11,7 @@ let sshd: Sshd;
 let proxy: Server;
 let connections: Connections;
 const sockets = new Set<Socket>();
-/** Nothing goes through any more, in either direction. */
+/** When true, the proxy forwards nothing in either direction. */
 let cut = false;
 
 before(async () => {
@@ -43,16 +40,16 @@ after(async () => {
   await sshd.stop();
 });
 
-test("it is noticed within 30 s, by a command under way and by the lock that is held; the sentence has host, what and elapsed time", async () => {
+test("a running command and a held lock detect it within 30 s, and the error has the host, action and elapsed time", async () => {
   const host = connections.host({ name: "master-0.example.com", address: "127.0.0.1" });
   const held = await host.hold("echo locked; cat >/dev/null", { what: "taking the lock", deadline: 60 });
-  // after this check of the login shell, commands are sent in the order in which they were given
+  // After this check of the login shell, commands are sent in the order in which they were issued.
   await host.ask("true", { what: "asking", deadline: 60 });
   const running = host.run("sleep 120", { what: "restarting api", deadline: 120 }).catch((error: unknown) => error);
   await host.ask("true", { what: "asking", deadline: 60 });
   cut = true;
   const since = Date.now();
-  // a timer of this process, which a busy machine delays as much
+  // The limit is a timer in this process, so a busy machine delays it as much as the keepalives.
   const late = sleep(30_000, "after 30 s" as const, { ref: false });
   const noticed = await Promise.race([Promise.all([running, held.lost]), late]);
   assert.notEqual(noticed, "after 30 s");

@@ -3,7 +3,7 @@ import { createHmac } from "node:crypto";
 import { test } from "node:test";
 import { findKnownKeys, keyType } from "../../../providers/remote/ssh/known-hosts.ts";
 
-/** A key blob of a type; the seed makes it this one and no other. */
+/** Builds a fake raw key of the given type. Different seeds give different keys. */
 function blob(type: string, seed: string): Buffer {
   const length = Buffer.alloc(4);
   length.writeUInt32BE(type.length);
@@ -19,7 +19,7 @@ const other = blob("ssh-ed25519", "two");
 const rsa = blob("ssh-rsa", "three");
 const declaredNames = ["lb-0.example.com", "192.168.55.5"];
 
-test("which first fields mean the host", () => {
+test("matches host patterns as OpenSSH does", () => {
   const table: [hosts: string, port: number, found: boolean][] = [
     ["lb-0.example.com", 22, true],
     ["LB-0.Example.com", 22, true],
@@ -53,7 +53,7 @@ test("which first fields mean the host", () => {
     );
 });
 
-test("types and lines of all entries; other keys are a mismatch", () => {
+test("lists the types and lines of all entries, and treats other keys as a mismatch", () => {
   const text = [
     "# a comment",
     "",
@@ -69,7 +69,7 @@ test("types and lines of all entries; other keys are a mismatch", () => {
   assert.equal(known.accepts(Buffer.from("junk")), "mismatch");
 });
 
-test("the declared name decides before the address, whose entry may be another machine's of old", () => {
+test("the declared name takes precedence over the address, whose entry may be from an older machine", () => {
   const text = [entry("192.168.55.5", other), entry("lb-0.example.com", ed)].join("\n");
   assert.equal(findKnownKeys(text, declaredNames, 22).accepts(ed), "match");
   assert.equal(findKnownKeys(text, declaredNames, 22).accepts(other), "mismatch");
@@ -88,7 +88,7 @@ test("a revoked key is refused wherever else it is listed, and only that key", (
   assert.deepEqual(findKnownKeys(entry("@revoked *", ed), declaredNames, 22).types, []);
 });
 
-test("an authority's key is no host key", () => {
+test("a CA's key is not accepted as a host key", () => {
   const known = findKnownKeys(entry("@cert-authority *.example.com", ed), declaredNames, 22);
   assert.equal(known.accepts(ed), "unknown");
   assert.deepEqual(known.types, []);
@@ -96,7 +96,7 @@ test("an authority's key is no host key", () => {
   assert.equal(findKnownKeys(entry("@unheard-of *", ed), declaredNames, 22).accepts(ed), "unknown");
 });
 
-test("damaged lines give no key", () => {
+test("corrupt lines are ignored", () => {
   const mislabelled = `lb-0.example.com ssh-rsa ${ed.toString("base64")}`;
   for (const text of [
     "lb-0.example.com",

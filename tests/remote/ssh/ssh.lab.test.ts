@@ -49,7 +49,7 @@ function keyless(over: Partial<SshSettings> = {}): SshSettings {
   return settings;
 }
 
-/** No command here lasts; what must not end in time is given a deadline of its own. */
+/** The default options. Tests that expect a timeout set a shorter deadline. */
 const quick = { what: "testing", deadline: 60 };
 /** The RemoteError a promise rejects with. */
 async function failure(promise: Promise<unknown>): Promise<RemoteError> {
@@ -89,7 +89,7 @@ describe("host keys", () => {
     assert.ok(keys.some((key) => createHash("sha256").update(key).digest("base64") === `${shown}=`));
   });
 
-  test("the name without its port does not count", async () => {
+  test("an entry without the port is not accepted", async () => {
     await failure(withKnown(`127.0.0.1 ${sshd.hostKey("ed25519")}`));
   });
 
@@ -100,7 +100,7 @@ describe("host keys", () => {
     assert.match(error.message, /host key is not the one in .*known_hosts.* line 2 .*SHA256:.*may be another machine/);
   });
 
-  test("the report tells a changed key from an unknown one, and sends no command to either host", async () => {
+  test("the report distinguishes a changed key from an unknown one, and sends no command to either host", async () => {
     keygen(join(sshd.folder, "earlier"), "ed25519");
     const earlier = readFileSync(join(sshd.folder, "earlier.pub"), "utf8").trim();
     const probe = async (line: string) => {
@@ -112,7 +112,7 @@ describe("host keys", () => {
     assert.deepEqual(await probe(`${place()} ${sshd.hostKey("ed25519")}`), [["machineId"], 1]);
   });
 
-  test("a key that another host has: the address is at fault, not the file", async () => {
+  test("if the key belongs to another host, the error blames the address and not known_hosts", async () => {
     keygen(join(sshd.folder, "own"), "ed25519");
     const original = readFileSync(join(sshd.folder, "own.pub"), "utf8").trim();
     const others = `[master-2.example.com]:${sshd.port} ${sshd.hostKey("ed25519")}`;
@@ -135,7 +135,7 @@ describe("host keys", () => {
     assert.match((await failure(withKnown(...all))).message, /@revoked/);
   });
 
-  test("no known_hosts file, no connection", async () => {
+  test("without a known_hosts file, no connection is made", async () => {
     await assert.rejects(connect({ knownHosts: "/nowhere/known_hosts" }).host.run("true", quick), {
       name: "Refusal",
       message: /\/nowhere\/known_hosts cannot be read \(ENOENT\)/,
@@ -143,7 +143,7 @@ describe("host keys", () => {
   });
 });
 
-describe("a host that agrees on a key by group exchange alone", () => {
+describe("a host that supports only group exchange", () => {
   const only = "KexAlgorithms diffie-hellman-group-exchange-sha256";
   const runOn = async (t: TestContext, ...options: string[]) => {
     const slow = await startSshd([only, ...options]);
@@ -153,22 +153,22 @@ describe("a host that agrees on a key by group exchange alone", () => {
     return connections.host({ name: "x", address: "127.0.0.1" }).run("echo in", quick);
   };
 
-  test("is logged in to with the shortest numbers that are safe", async (t) =>
+  test("is logged in to with the shortest prime that is safe", async (t) =>
     assert.equal((await runOn(t)).stdout, "in\n"));
 
-  test("and wants the longest: refused at once, for they would block everything for a minute", async (t) =>
+  test("is refused immediately if it needs the longest prime, which would block the process for a minute", async (t) =>
     assert.match(
       (await failure(runOn(t, "Ciphers aes256-ctr"))).message,
       /group exchange.*curve25519-sha256.*KexAlgorithms/,
     ));
 });
 
-describe("our key", () => {
+describe("the client key", () => {
   const key = (name: string) => join(sshd.folder, name);
   const refused = (over: Partial<SshSettings>, message: RegExp) =>
     assert.rejects(connect(over).host.run("true", quick), { name: "Refusal", message });
 
-  test("an encrypted one, with and without its passphrase", async () => {
+  test("an encrypted key works only with its passphrase", async () => {
     for (const type of ["ed25519", "rsa"]) {
       const privateKeyPath = key(`locked_${type}`);
       cpSync(key(`host_${type}`), privateKeyPath);
@@ -183,7 +183,7 @@ describe("our key", () => {
     }
   });
 
-  test("missing, public, open to others, or none at all", async () => {
+  test("a key that is missing, public, readable by others or not configured is refused", async () => {
     await refused({ privateKeyPath: "/nowhere/key" }, /\/nowhere\/key cannot be read \(ENOENT\)/);
     writeFileSync(key("public"), readFileSync(`${sshd.clientKey}.pub`), { mode: 0o600 });
     await refused({ privateKeyPath: key("public") }, /holds a public key/);
@@ -195,14 +195,14 @@ describe("our key", () => {
     });
   });
 
-  test("one the host does not know", async () => {
+  test("a key that the host does not accept is reported", async () => {
     keygen(key("unknown"), "ed25519");
     const error = await failure(connect({ privateKeyPath: key("unknown") }).host.run("true", quick));
     assert.match(error.message, /does not accept our key.*authorized_keys/);
     assert.equal(error.outcome, "not-done");
   });
 
-  test("one in the form PKCS#8; what is advised helps", async () => {
+  test("a key in PKCS#8 format is refused, and the suggested fix works", async () => {
     const privateKeyPath = key("pkcs8");
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(privateKeyPath, privateKey.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
@@ -212,7 +212,7 @@ describe("our key", () => {
     assert.equal((await connect({ privateKeyPath }).host.run("echo in", quick)).stdout, "in\n");
   });
 
-  test("one that only a certificate vouches for", async () => {
+  test("a key that needs its certificate is reported as unsupported", async () => {
     keygen(key("authority"), "ed25519");
     keygen(key("vouched"), "ed25519");
     execFileSync("ssh-keygen", ["-q", "-s", key("authority"), "-I", "me", "-n", testUser, key("vouched.pub")]);
@@ -220,7 +220,7 @@ describe("our key", () => {
     assert.match(error.message, /vouched-cert\.pub.*certificates are not supported here.*authorized_keys/);
   });
 
-  test("a host that wants more than a key says what; the file and the agent alike", async (t) => {
+  test("a host that requires more than a key is reported with its methods, for both a key file and the agent", async (t) => {
     const strict = await startSshd(["PasswordAuthentication yes", "AuthenticationMethods publickey,password"]);
     t.after(() => strict.stop());
     const wantsMore = /a key is not enough there for .*: it also asks for password; .*by a key alone/;
@@ -230,13 +230,13 @@ describe("our key", () => {
     );
   });
 
-  test("from an agent", () =>
+  test("a key can come from an agent", () =>
     withAgent([sshd.clientKey], async () => {
       const { stdout } = await log(keyless({ agent: true }), 'echo "in${SSH_AUTH_SOCK:-}"');
       assert.equal(stdout, "in\n", "logged in, and the agent was not forwarded");
     }));
 
-  test("an agent with too many keys, with none, and none at all", async (t) => {
+  test("an agent with too many keys, an empty agent and a missing agent are each reported", async (t) => {
     const others = ["a", "b", "c", "d", "e", "f", "g"].map((name) => key(`agent_${name}`));
     for (const other of others) keygen(other, "ed25519");
     await withAgent([...others, sshd.clientKey], async () =>
@@ -266,7 +266,7 @@ describe("our key", () => {
     return connections.host({ name: "x", address: "127.0.0.1" }).run(command, quick);
   };
 
-  /** While an agent with these keys is this process's own. */
+  /** Runs `work` while this process uses an agent that holds these keys. */
   async function withAgent(keys: readonly string[], work: () => Promise<void>): Promise<void> {
     const socket = join(mkdtempSync(key("agent-")), "socket");
     const output = execFileSync("ssh-agent", ["-s", "-a", socket], { encoding: "utf8" });
@@ -285,7 +285,7 @@ describe("our key", () => {
 });
 
 describe("commands", () => {
-  test("weird arguments come back unchanged", async () => {
+  test("arguments with special characters arrive unchanged", async () => {
     const { host } = connect();
     const letter = fc.integer({ min: 1, max: 0x10ffff }).filter((code) => code < 0xd800 || code > 0xdfff);
     const word = fc.array(letter, { maxLength: 10 }).map((codes) => String.fromCodePoint(...codes));
@@ -302,7 +302,7 @@ describe("commands", () => {
     );
   });
 
-  test("a non-zero exit is a failure that says what was seen", async () => {
+  test("a non-zero exit code is a failure, and the error has the details", async () => {
     const error = await failure(
       connect().host.run("echo out; echo 'bad \x1b[31mthing' >&2; exit 3", { ...quick, what: "reading x" }),
     );
@@ -315,14 +315,14 @@ describe("commands", () => {
     );
   });
 
-  test("exit codes that are no error", async () => {
+  test("exit codes listed in `ok` are not failures", async () => {
     const { host } = connect();
     assert.equal((await host.run("exit 3", { ...quick, ok: [0, 3] })).code, 3);
     assert.equal((await host.run("exit 7", { ...quick, ok: "any" })).code, 7);
     await failure(host.run("exit 0", { ...quick, ok: [3] }));
   });
 
-  test("secrets do not get into errors", async () => {
+  test("secrets do not appear in errors", async () => {
     const { host } = connect();
     const error = await failure(host.run("echo hunter2 >&2; exit 1", { ...quick, secrets: ["hunter2"] }));
     assert.doesNotMatch(`${error.message}${error.command ?? ""}${error.lastLines.join()}`, /hunter2/);
@@ -333,7 +333,7 @@ describe("commands", () => {
     assert.ok(error.exit === null || error.exit === 137);
   });
 
-  test("stdin from a stream arrives identical; what breaks on the way here is told, and ends the command", async () => {
+  test("stdin from a stream arrives unchanged, and a local read error is reported and stops the command", async () => {
     const { host } = connect();
     const bytes = randomBytes(9_000_000);
     const file = join(sshd.folder, "stream");
@@ -346,7 +346,7 @@ describe("commands", () => {
     await assert.rejects(gone, /could not be read here \(ENOENT/);
   });
 
-  test("stdin bytes arrive identical, and without any there is end of file", async () => {
+  test("stdin bytes arrive unchanged, and a command without stdin reads end of file", async () => {
     const { host } = connect();
     const stdin = randomBytes(3_000_000);
     assert.ok((await host.run("cat", { ...quick, stdin })).bytes.equals(stdin));
@@ -354,12 +354,12 @@ describe("commands", () => {
     assert.equal((await host.run("cat; echo done", { ...quick, stdin: "" })).stdout, "done\n");
   });
 
-  test("the C locale, stdout and stderr apart", async () => {
+  test("commands run in the C locale, with separate stdout and stderr", async () => {
     const { stdout, stderr } = await connect().host.run('echo "$LC_ALL"; echo err >&2', quick);
     assert.deepEqual([stdout, stderr], ["C\n", "err\n"]);
   });
 
-  test("output over the limit is an error, not a cut text", async () => {
+  test("output over the limit is an error, and is not silently truncated", async () => {
     const { host } = connect();
     const error = await failure(
       host.run("head -c 200000 /dev/zero; sleep 120", { ...quick, deadline: 120, limit: 100_000 }),
@@ -368,7 +368,7 @@ describe("commands", () => {
     assert.equal((await host.run("head -c 100000 /dev/zero", { ...quick, limit: 100_000 })).stdout.length, 100_000);
   });
 
-  test("a deadline ends the command here and on the host, whose traps run", async () => {
+  test("a deadline stops the command locally and on the host, where its traps still run", async () => {
     const { host } = connect();
     const deadline = await shortDeadline(host);
     for (const stdin of [undefined, "x"]) {
@@ -383,13 +383,13 @@ describe("commands", () => {
       );
       assert.equal(error.outcome, "unknown");
       assert.deepEqual(error.lastLines, ["begun"]);
-      // the trap runs
+      // Wait for the trap to run.
       await waitUntil(() => !existsSync(mark));
     }
     assert.equal((await host.run("echo on", quick)).stdout, "on\n", "the connection is still good");
   });
 
-  test("20 commands at once over one connection", async () => {
+  test("20 concurrent commands share one connection", async () => {
     const { connections, host } = connect();
     const runs = Array.from({ length: 20 }, (_, i) => host.run(`sleep 0.2; echo ${String(i)}`, quick));
     assert.deepEqual(
@@ -399,7 +399,7 @@ describe("commands", () => {
     assert.deepEqual(connections.stats, { connections: 1, commands: 20 });
   });
 
-  test("a host that allows fewer sessions than we thought", async () => {
+  test("commands still succeed on a host that allows fewer sessions than expected", async () => {
     const narrow = await startSshd(["MaxSessions 2"], sshd);
     const connections = new Connections(narrow.settings());
     try {
@@ -416,7 +416,7 @@ describe("commands", () => {
     }
   });
 
-  test("nobody there", async () => {
+  test("a refused connection is reported, with nothing done", async () => {
     const { port, free } = await deafPort();
     const error = await failure(connect({ port, knownHosts: sshd.knownHosts("# none") }).host.run("true", quick));
     free();
@@ -424,7 +424,7 @@ describe("commands", () => {
   });
 });
 
-describe("a connection that nobody uses", () => {
+describe("an idle connection", () => {
   test("is closed after a while, and the next command opens another", async () => {
     const { connections, host } = connect();
     await host.run("true", quick);
@@ -435,7 +435,7 @@ describe("a connection that nobody uses", () => {
     await host.run("true", quick);
     assert.equal(connections.stats.connections, 2);
   });
-  test("whoever comes at the same moment gets another", async () => {
+  test("is replaced for a command that arrives while it is being closed", async () => {
     const { connections, host } = connect();
     await host.run("true", quick);
     connections.rest(0);
@@ -444,7 +444,7 @@ describe("a connection that nobody uses", () => {
     connections.rest(0);
     assert.equal((await coming).stdout, "again\n");
   });
-  test("not while a command runs", async () => {
+  test("is not closed while a command runs", async () => {
     const { connections, host } = connect();
     await host.run("true", quick);
     const goOn = join(sshd.folder, "go on");
@@ -459,7 +459,7 @@ describe("a connection that nobody uses", () => {
 });
 
 describe("a connection that is lost", () => {
-  test("in the middle of a command: outcome unknown, the next command gets a new connection", async () => {
+  test("during a command gives the outcome unknown, and the next command reconnects", async () => {
     const { connections, host } = connect();
     const running = failure(host.run("echo begun; sleep 60", quick));
     await waitUntil(() => connections.stats.commands === 1);
@@ -472,7 +472,7 @@ describe("a connection that is lost", () => {
     assert.equal(connections.stats.connections, 2);
   });
 
-  test("while commands wait for their turn: those are sent over the next one", async () => {
+  test("while commands are queued is replaced, and they are sent over the new connection", async () => {
     const { connections, host } = connect();
     const running = Array.from({ length: 8 }, () => failure(host.run("sleep 60", quick)));
     await waitUntil(() => connections.stats.commands === 8);
@@ -484,7 +484,7 @@ describe("a connection that is lost", () => {
     for (const result of await Promise.all(waiting)) assert.equal(result.stdout, "late\n");
   });
 
-  test("close ends it all", async () => {
+  test("no command is sent after close", async () => {
     const { connections, host } = connect();
     await host.run("true", quick);
     await connections.close();
@@ -492,9 +492,9 @@ describe("a connection that is lost", () => {
   });
 });
 
-test("close hangs up on an sshd that hangs, too", async () => {
+test("close also disconnects from an sshd that hangs", async () => {
   const { connections, host } = connect();
-  // the shell is a child of `timeout`, which sshd began
+  // The shell is a child of `timeout`, which sshd started.
   const hung = Number((await host.run("ps -o ppid= -p $PPID", quick)).stdout);
   process.kill(hung, "SIGSTOP");
   try {
@@ -513,13 +513,13 @@ describe("streams", () => {
   };
   const options = { what: "copying", deadline: 60, idle: 60 };
 
-  test("20 MB come whole, with exit code and stderr", async () => {
+  test("20 MB arrive complete, with the exit code and stderr", async () => {
     const { stdout, done } = await connect().host.stream("head -c 20000000 /dev/zero; echo hm >&2; exit 4", options);
     assert.equal((await read(stdout)).length, 20_000_000);
     assert.deepEqual(await done, { code: 4, stderr: "hm\n" });
   });
 
-  test("silence, the deadline and a lost connection destroy the stream", async () => {
+  test("the idle timeout, the deadline and a lost connection each destroy the stream", async () => {
     const { connections, host } = connect();
     const short = await shortDeadline(host);
     const begun = connections.stats.commands;
@@ -540,7 +540,7 @@ describe("streams", () => {
     await assert.rejects(done, /connection was lost/);
   });
 
-  test("the host's own `timeout` may end it a little before we do: the deadline is told all the same", async (context) => {
+  test("a timeout is reported even if the host's own `timeout` fires slightly before ours", async (context) => {
     const { host } = connect();
     const goOn = join(sshd.folder, "ended there");
     const { stdout, done } = await host.stream(sh`until [ -e ${goOn} ]; do sleep 0.05; done; exit 124`, options);
@@ -551,7 +551,7 @@ describe("streams", () => {
     await Promise.all(ended);
   });
 
-  test("a slow reader is no silent host; one that goes away ends the command", async () => {
+  test("a slow reader does not trigger the idle timeout, and a reader that closes the stream stops the command", async () => {
     const { host } = connect();
     const idle = await shortDeadline(host);
     const slow = await host.stream("head -c 10000000 /dev/zero", { ...options, idle });
@@ -563,8 +563,8 @@ describe("streams", () => {
   });
 });
 
-describe("holding something", () => {
-  test("the first line comes, the hold lasts until released", async () => {
+describe("a held command", () => {
+  test("returns its first line, and runs until it is released", async () => {
     const { host } = connect();
     const mark = join(sshd.folder, "held");
     const held = await host.hold(sh`touch ${mark}; echo 'got it'; cat >/dev/null; rm ${mark}`, {
@@ -578,7 +578,7 @@ describe("holding something", () => {
     await waitUntil(() => !existsSync(mark));
   });
 
-  test("an end before the first line, no line in time, a loss later", async () => {
+  test("reports an exit or a timeout before the first line, and an exit or a lost connection after it", async () => {
     const { host } = connect();
     const options = { what: "locking", deadline: 60 };
     assert.match((await failure(host.hold("echo taken >&2; exit 1", options))).message, /exit 1 .*\n {2}\| taken/);
@@ -598,14 +598,14 @@ describe("holding something", () => {
 describe("becoming root", () => {
   const noSudo = spawnSync("sudo", ["-n", "true"]).status === 0 ? false : "no sudo without a password here";
 
-  test("by sudo, with stdin, exit code and weird words as without", { skip: noSudo }, async () => {
+  test("with sudo, stdin, exit codes and special characters work as they do without it", { skip: noSudo }, async () => {
     const { host } = connect({ become: true });
     const word = "a'b\\n\\\\ !$(x)\n\u00fc";
     assert.equal((await host.run(sh`id -u; printf %s ${word}; cat`, { ...quick, stdin: "in" })).stdout, `0\n${word}in`);
     assert.equal((await failure(host.run("exit 5", quick))).exit, 5);
   });
 
-  test("sudo that wants a password, or has other wishes, is told with the remedy", async () => {
+  test("if sudo requires a password or otherwise refuses, the error includes the fix", async () => {
     const path = join(sshd.folder, "path");
     mkdirSync(path);
     const strict = await startSshd([`SetEnv PATH=${path}:/usr/bin:/bin`], sshd);
@@ -637,23 +637,23 @@ describe("becoming root", () => {
   });
 });
 
-describe("a log-in of a host's own", () => {
+describe("per-host login settings", () => {
   const nobody = { user: "nobody-there", port: 1, privateKeyPath: "/nowhere" };
   const logIn = () => ({ user: testUser, port: sshd.port, privateKeyPath: sshd.clientKey });
   const reach = (logIn: LogInSettings, common: Partial<SshSettings> = {}, address = "127.0.0.1") => {
     const { connections } = connect(common);
     return connections.host({ name: "lb-0.example.com", address, logIn });
   };
-  test("user, port and key stand over the common ones; the others are reached as ever", async () => {
+  test("a host's user, port and key override the common ones, and other hosts are unaffected", async () => {
     assert.equal((await reach(logIn(), nobody).run("echo in", quick)).stdout, "in\n");
     await assert.rejects(reach({}, nobody).run("true", quick), /nowhere cannot be read/);
   });
-  test("where SSH reaches it is not how the cluster knows it", async () => {
+  test("the SSH address can differ from the host's address in the cluster", async () => {
     const host = reach({ sshAddress: "127.0.0.1" }, {}, "192.0.2.7");
     assert.equal((await host.run("echo in", quick)).stdout, "in\n");
     assert.equal(host.address, "192.0.2.7");
   });
-  test("without the common bastion, and through a bastion with a key of its own", async () => {
+  test("a host can bypass the common bastion, or use a bastion with its own key", async () => {
     const bastion = { host: "127.0.0.1", user: testUser, port: 1 };
     assert.equal((await reach({ bastion: false }, { bastion }).run("echo in", quick)).stdout, "in\n");
     const through = { host: "127.0.0.1", user: testUser, port: sshd.port };
@@ -663,7 +663,7 @@ describe("a log-in of a host's own", () => {
   });
 });
 
-test("through a bastion, whose key is verified as well", async () => {
+test("connects through a bastion, whose host key is verified too", async () => {
   const bastion = await startSshd([], sshd);
   const entry = (port: number, key: string) => `[127.0.0.1]:${String(port)} ${key}`;
   const inner = entry(sshd.port, sshd.hostKey("ed25519"));

@@ -1,7 +1,7 @@
 /**
- * `npm run bench`: a master's backup beside `ssh host tar … > file`, on the same trees, through a real sshd on this
- * machine. The backup does more: it is hashed on both sides, kept on the host as well, listed with a hash for every
- * file, and synced to both disks. Prints MB/s, their ratio (at least 0.6 is wanted) and the memory.
+ * `npm run bench`: compares a master's backup with `ssh host tar … > file` on the same file trees, through a real sshd
+ * on this machine. The backup does more work: it is hashed on both sides, also kept on the host, listed with a hash for
+ * every file, and synced to both disks. Prints both speeds, their ratio (the target is at least 0.6) and the memory.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -13,10 +13,10 @@ import { startSshd } from "../tests/remote/sshd.ts";
 import { main, showProgress } from "../tools/say.ts";
 
 const wanted = 0.6;
-/** MiB above idle. */
+/** The limit for memory use, in MiB above the idle process. */
 const mostMemory = 60;
 
-/** `MB` of random bytes in as many files, which no compression makes faster. */
+/** Spreads `megabytes` of random data over `files` files. Compression cannot speed up random data. */
 function plant(folder: string, files: number, megabytes: number): string {
   for (let n = 0; n < files; n += 1) {
     const part = join(folder, String(Math.floor(n / 100)));
@@ -64,11 +64,11 @@ await main(async () => {
       Promise.all(Array.from({ length: n }, (_, at) => work(at)));
     let good = true;
     for (const [what, tree, size, masters] of trees) {
-      // once each without a clock: both read a tree that the page cache knows
+      // An untimed first run fills the page cache for both candidates.
       await each(masters, (n) => plain(tree, n));
       const rounds = [];
       for (let round = 0; round < 3; round += 1) {
-        // one candidate's unwritten data must not be flushed during the other's time
+        // One candidate's unwritten data must not be flushed while the other is being timed.
         execFileSync("sync");
         const baseline = await seconds(() => each(masters, (n) => plain(tree, n)));
         rmSync(join(root, "there"), { recursive: true, force: true });
@@ -81,7 +81,7 @@ await main(async () => {
         clearInterval(watch);
         rounds.push({ baseline, backup, ratio: baseline / backup, memory: (peak - idle) / 2 ** 20 });
       }
-      // what the backup does, with a shell's own means: a copy that stays there, both on disk, both hashed
+      // Do the backup's work with shell tools: keep a copy on the host, sync both copies to disk, and hash both.
       execFileSync("sync");
       const byHand = await seconds(() =>
         each(masters, (n) =>

@@ -1,9 +1,9 @@
 /**
- * What a careful administrator's script does to retire the last master without losing a request. Besides the vendor's
- * steps: the backups are copied off the hosts and compared, every master is out of the pools before its API ends, open
- * sessions are waited for by the rule that `up` has, and leases, members, pools and Nodes are proved. What may go side
- * by side does. It shows no plan, takes no lock, keeps no record, rehearses no restore, and cannot be run again after
- * a failure.
+ * The script with which a careful administrator would retire the last master without losing a request. In addition to
+ * the vendor's steps, it copies the backups off the hosts and compares them, takes every master out of the pools before
+ * its API stops, waits for open sessions by the same rule as `up`, and verifies leases, members, pools and Nodes.
+ * Independent steps run in parallel. It has no plan, lock, audit record or test restore, and cannot resume after a
+ * failure.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -27,7 +27,7 @@ import {
 
 const balancers = ["lb-0", "lb-1"];
 
-/** Runs a script that writes the file, copies that here, and compares the hashes. */
+/** Runs a script that writes the file, copies the file to this machine, and compares the hashes. */
 async function backUpByHand(host: string, path: string, script: string): Promise<void> {
   const [there] = (await runOnHost(host, `mkdir -p /backup\n{ ${script}\n} >/dev/null 2>&1\nsha256sum ${path}`)).split(
     " ",
@@ -42,7 +42,7 @@ async function backUpByHand(host: string, path: string, script: string): Promise
 const packByHand = (host: string, name: string, paths: string): Promise<void> =>
   backUpByHand(host, `/backup/${name}.tar.gz`, `tar -czf /backup/${name}.tar.gz -C / ${paths}`);
 
-/** Ends when no session is open, none has ended for 5 s, or after 60 s. */
+/** Waits until no session is open, or no session has closed for 5 s, or 60 s have passed. */
 const sessionsScript = (address: string): string => `least=999999 begun=$(date +%s%3N) fell=$begun
 while left=$(ss -Htn state established dst ${address}:8443 | wc -l) now=$(date +%s%3N)
   [ $left -ge $least ] || least=$left fell=$now
@@ -52,18 +52,18 @@ const haproxyFile = "/etc/haproxy/haproxy.cfg";
 const tellHaproxy = (words: string): string => `echo '${words}' | socat stdio /var/lib/haproxy/stats`;
 const serverName = (host: string): string => host.replace("-", "");
 
-/** Edits the file, and waits until a new process has loaded it. */
+/** Edits haproxy.cfg, and waits until a new haproxy process has loaded it. */
 const reloadWith = (edit: string): string => `sed -i '${edit}' ${haproxyFile}
 haproxy -c -f ${haproxyFile} >/dev/null
 old=$(${tellHaproxy("show info")} | grep ^Pid)
 systemctl reload haproxy
 until now=$(${tellHaproxy("show info")} 2>/dev/null | grep ^Pid) && [ "$now" != "$old" ]; do sleep 0.2; done`;
 
-/** Until its first check has ended haproxy calls a server UP all the same. */
+/** haproxy reports a server as UP before its first check has finished, so servers in the INI state are not counted. */
 const serversUpScript = (hosts: readonly string[]): string =>
   `until [ "$(${tellHaproxy("show stat")} | grep -E ',(${hosts.map(serverName).join("|")}),' | grep ,UP, | grep -vc INI,)" = ${hosts.length} ]; do sleep 0.2; done`;
 
-/** By the runtime socket where that may change a server, else by the file. */
+/** Uses the runtime socket on lb-1, where it is admin-level, and edits the file on the other load balancer. */
 function switchServer(balancer: string, host: string, state: "drain" | "ready"): string {
   if (balancer === "lb-1") return tellHaproxy(`set server atomic-openshift-api/${serverName(host)} state ${state}`);
   return reloadWith(`/^ *server *${serverName(host)} /s/${state === "drain" ? "$/ disabled" : " disabled$/"}/`);
@@ -75,7 +75,7 @@ const onEveryBalancer = (script: (balancer: string) => string): Promise<unknown>
 /** 3.11 has no Lease objects, and `oc` prints nothing at all if one of the kinds is unknown. */
 const holdersScript = `{ ${ocWithKubeconfig} get configmaps,endpoints,leases -n kube-system -o json 2>/dev/null || ${ocWithKubeconfig} get configmaps,endpoints -n kube-system -o json; } | grep holderIdentity`;
 
-/** @param masters how many there are before */
+/** @param masters the number of masters before the retirement */
 export function carefulSteps(masters: number): ManualSteps {
   const { staying, leaving, name, address, ...vendor } = vendorSteps(masters);
   const endpoints = staying.map((host) => `https://${everyHost[host] ?? ""}:2379`).join();
@@ -139,7 +139,7 @@ ${sessionsScript(address)}`,
       "etcd",
       async () => {
         await runOnHost(firstMaster, healthy);
-        // etcd 3.2 hands its leadership over only when it ends
+        // etcd 3.2 only gives up its leadership when it stops.
         const isLeader = (
           await runOnHost(firstMaster, etcdctlAsFirst("endpoint status", `https://${address}:2379`))
         ).includes(", true,");

@@ -1,13 +1,13 @@
 /**
- * What an administrator's quick script does to retire the last master: the vendor's steps in their order, backups and
- * balancers beside each other, the APIs one by one, each waited for until it is ready. It checks what he would: the
- * balancer's file, the list of members, readiness. It ends at the first command that fails.
+ * The quick script with which an administrator would retire the last master. It runs the vendor's steps in order,
+ * handles the backups and the load balancers in parallel, and restarts the APIs one by one, waiting until each is
+ * ready. It checks only haproxy.cfg, the member list and readiness, and stops at the first command that fails.
  */
 import { everyHost, qualifiedName } from "../lab/cluster.ts";
 import { apiProcessScript } from "../tests/lab/control-plane.ts";
 import { runScriptOn } from "../tests/lab/stack.ts";
 
-/** A script's steps with their names, in their order; a name may come more than once. */
+/** A script's named steps, in order. A name may occur more than once. */
 export type ManualSteps = readonly (readonly [name: string, work: () => Promise<unknown>])[];
 
 export const ocWithKubeconfig = "KUBECONFIG=/etc/origin/master/admin.kubeconfig oc";
@@ -27,24 +27,24 @@ export const switchOffScript = (manifest: string, port: number): string => `mkdi
 [ ! -e /etc/origin/node/pods/${manifest} ] || mv /etc/origin/node/pods/${manifest} /etc/origin/node/pods/disabled/
 while ss -Hltn 'sport = :${port}' | grep -q .; do sleep 0.2; done`;
 
-/** The API of a master, from the order to end until another process is ready. */
+/** Restarts a master's API, and waits until a new process is ready. */
 export const restartApiScript = `old=$(${apiProcessScript})
 master-restart api
 until now=$(${apiProcessScript}) && [ "$now" != "$old" ]; do sleep 0.2; done
 until [ "$(curl -sk -o /dev/null -w '%{http_code}' https://127.0.0.1:8443/healthz/ready)" = 200 ]; do sleep 0.2; done`;
 
-/** The hosts, and the vendor's steps that the quick script and the careful one do alike. */
+/** The hosts, and the vendor's steps that the quick script and the careful script share. */
 interface VendorSteps extends Readonly<
   Record<"drain" | "removeMember" | "editMasters" | "flannel" | "removeNode", () => Promise<unknown>>
 > {
   readonly staying: readonly string[];
   readonly leaving: string;
-  /** The full name and the address of the one that leaves. */
+  /** The fully qualified name of the leaving master. */
   readonly name: string;
   readonly address: string;
 }
 
-/** @param masters how many there are before */
+/** @param masters the number of masters before the retirement */
 export function vendorSteps(masters: number): VendorSteps {
   const staying = Array.from({ length: masters - 1 }, (_, n) => `master-${n}`);
   const leaving = `master-${masters - 1}`;
@@ -56,7 +56,7 @@ export function vendorSteps(masters: number): VendorSteps {
     name,
     address,
     drain: () =>
-      // pods that have ended would hold up the drain for ever
+      // Finished pods would block the drain forever.
       runOnHost(
         firstMaster,
         `${ocWithKubeconfig} get pods --all-namespaces --field-selector spec.nodeName=${name},status.phase=Succeeded -o 'jsonpath={range .items[*]}{.metadata.namespace} {.metadata.name}{"\\n"}{end}' |
@@ -91,7 +91,7 @@ systemctl --job-mode=ignore-dependencies restart flanneld`,
   };
 }
 
-/** @param masters how many there are before */
+/** @param masters the number of masters before the retirement */
 export function quickSteps(masters: number): ManualSteps {
   const { staying, leaving, address, ...vendor } = vendorSteps(masters);
   return [

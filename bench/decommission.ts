@@ -1,15 +1,21 @@
 /**
- * `npm run bench:decommission [-- <rounds> [<masters>] [--leads <what>] [--data <MB>] [--programs <folder>] [--alone]]`,
- * as root on a machine that can start the lab: the last of four masters is retired by a careful script
- * (by-hand-careful.ts) and by `pulumi up` in turn, and once by a quick script (by-hand.ts), each on a new lab with the
- * same clients beside it.
- * `--leads`: the master that leaves leads the `controllers` (so by default), `etcd`, `both` or `nothing`; `--data`:
- * that much is in etcd; `--programs` as for `lab up`; `--alone` leaves the scripts out. Prints each step's seconds, the
- * failed requests, our preview, memory and where our seconds went, both ratios, and the floors: the starts of the APIs
- * that stay, which may not overlap, and what the engine (empty-stack.ts) and the look for a plan add to a script.
- * It also times `doctor`, and the retirement of a second master right after the first.
- * Wanted: no request of ours lost; a preview in 9 s, and `doctor` in 1.3 times a preview; a retirement in 1.25 times the
- * careful script, and the second in 1.1 times the first.
+ * `npm run bench:decommission [-- <rounds> [<masters>] [--leads <what>] [--data <MB>] [--programs <folder>] [--alone]]`
+ *
+ * Run it as root on a machine that can start the lab. It retires the last of four masters with a careful script
+ * (by-hand-careful.ts) and with `pulumi up` in every round, and once with a quick script (by-hand.ts). Each retirement
+ * gets a new lab and the same client load. It also times `doctor`, and a second retirement right after the first.
+ *
+ * - `--leads`: what the leaving master is the leader of: `controllers` (the default), `etcd`, `both` or `nothing`.
+ * - `--data`: the amount of data in etcd.
+ * - `--programs`: the same as for `lab up`.
+ * - `--alone`: skips the two scripts.
+ *
+ * It prints each step's duration, the failed requests, the preview's duration, the memory use, a breakdown of the time,
+ * and the ratios to both scripts. It also prints lower bounds: the API restarts, which must not overlap, and the time
+ * that the Pulumi engine (empty-stack.ts) and the collection of facts add to a script.
+ *
+ * Targets: `up` loses no request; a preview takes at most 9 s, and `doctor` 1.3 times as long as a preview; a
+ * retirement takes at most 1.25 times as long as the careful script, and the second 1.1 times as long as the first.
  */
 import { randomBytes } from "node:crypto";
 import { globSync, readFileSync, rmSync } from "node:fs";
@@ -43,15 +49,15 @@ import { carefulSteps } from "./by-hand-careful.ts";
 import { type ManualSteps, firstMaster, quickSteps, vendorSteps } from "./by-hand.ts";
 import { createEmptyStack } from "./empty-stack.ts";
 
-/** Data for the lab's etcd, until each member holds as much as one of a large cluster. */
+/** The number of concurrent clients that fill the lab's etcd with data. */
 const clients = 32;
-/** Between two looks at the size. */
+/** The number of keys that are written between two checks of the database size. */
 const keys = 2000;
 
-/** Writes keys of 32 KiB until the database of each master has that many MB. */
+/** Writes values of 32 KiB until etcd's database has the given size. */
 export async function fillEtcd(masters: number, megabytes: number): Promise<void> {
   for (let n = 0; n < masters; n += 1) {
-    // else each member keeps the last 100,000 writes in memory
+    // Without this setting, each member keeps the last 100,000 writes in memory.
     await runScriptOn(`master-${n}`, "sed -i s/^#ETCD_SNAPSHOT_COUNT/ETCD_SNAPSHOT_COUNT/ /etc/etcd/etcd.conf");
     await restartEtcd(`master-${n}`);
   }
@@ -79,10 +85,10 @@ async function sizeOf(host: string): Promise<number> {
   return status?.dbSize ?? 0;
 }
 
-/** Each process keeps its own peak, which is there until it ends. */
+/** The polling interval in milliseconds. The kernel records each process's peak memory until the process exits. */
 const every = 500;
 
-/** Watches until the function that it returns is called, which gives the most that one of them has used, in MiB. */
+/** Watches the provider processes. The returned function stops watching, and returns the highest peak memory in MiB. */
 export function watchProviders(): () => number {
   let peak = 0;
   const timer = setInterval(() => {
@@ -94,7 +100,7 @@ export function watchProviders(): () => number {
   };
 }
 
-/** KiB; 0 for any other process, and for one that has just ended. */
+/** Returns a provider process's peak memory in KiB, or 0 if it is another process or has just exited. */
 function peakOf(process: string): number {
   try {
     if (!readFileSync(`${process}/cmdline`, "utf8").includes("/cmd/dynamic-provider")) return 0;
@@ -112,10 +118,10 @@ interface Measured {
 
 const elapsedSeconds = (started: number): number => (Date.now() - started) / 1000;
 
-/** A cluster, the MB that its etcd has before anything is measured, and what the master that leaves leads. */
+/** The lab's options, the MB of data in etcd at the start, and what the leaving master is the leader of. */
 type Lab = LabOptions & { readonly data: number; readonly leads: string };
 
-/** Left to chance, this alone would decide over 30 s. */
+/** The leaders are set explicitly, because random leaders would change the result by more than 30 s. */
 const leaderships = ["controllers", "etcd", "both", "nothing"];
 
 async function beginLab({ data, leads, ...options }: Lab): Promise<void> {
@@ -153,13 +159,13 @@ interface MeasuredProgram extends Measured {
   readonly spent: SecondsSpent;
   readonly preview: SecondsSpent & { readonly seconds: number };
   readonly doctorSeconds: number;
-  /** The retirement of another master, right afterwards. */
+  /** The retirement of a second master, right after the first. */
   readonly second: Measured;
-  /** Seconds of an empty stack, on the same lab without clients. */
+  /** The durations in seconds for an empty stack, on the same lab without clients. */
   readonly empty: { readonly preview: number; readonly up: number };
 }
 
-/** A run of pulumi that succeeds, and where its seconds went. */
+/** Runs Pulumi, asserts that it succeeds, and returns a breakdown of its duration. */
 async function timedRun(
   stack: TestStack,
   name: string,
@@ -180,17 +186,17 @@ async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   const { masters } = lab;
   await beginLab(lab);
   const stack = await TestStack.create("bench", masters);
-  // as it is for those who set nothing
+  // Use the default drain time, as users do if they configure nothing.
   stack.edit((text) => text.replaceAll(/, drain: \d+/g, ""));
   if (masters % 2 === 1) stack.acknowledge("even-members");
   assertSucceeded(await stack.up());
-  // the controllers were restarted to place their leases: like the preview, doctor is timed after they have settled
+  // The controllers were restarted to move their leases. Like the preview, `doctor` is timed after they settle.
   assertSucceeded(await stack.own("doctor"));
   const doctor = await stack.own("doctor");
   assertSucceeded(doctor);
   stack.drop(`master-${masters - 1}`);
   const preview = await timedRun(stack, "preview", () => stack.previewInBrief());
-  // a LoadBalancerPool for each of the lab's two
+  // Add one, because the lab has two load balancers and each gets a LoadBalancerPool.
   const emptyStack = await createEmptyStack(resourceChain.filter((kind) => kind !== hostsFile).length + 1);
   const empty = { preview: await emptyStack.preview(), up: await emptyStack.up() };
   let spent: SecondsSpent = preview;
@@ -232,7 +238,7 @@ const spentInWords = ({ steps, looks, engine }: Pick<SecondsSpent, "steps" | "lo
   `steps ${steps.toFixed(1)} s, looks ${looks.toFixed(1)} s, engine ${engine.toFixed(1)} s`;
 
 interface Round {
-  /** Only in the first round: nothing is judged by it. */
+  /** Measured only in the first round, because no target depends on it. */
   readonly quick: Measured | undefined;
   readonly careful: Measured | undefined;
   readonly up: MeasuredProgram;
@@ -258,7 +264,7 @@ async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<
   return { quick, careful, up };
 }
 
-/** The careful script's seconds, if its balancers went beside the wait for the leases. */
+/** The careful script's duration if it updated the load balancers while it waits for the leases. */
 const withWaitsOverlapped = ({ seconds, steps }: Measured): number =>
   seconds - Math.min(steps.get("balancers") ?? 0, steps.get("switch off") ?? 0);
 

@@ -1,6 +1,6 @@
 /**
- * The engine's floor: a stack with as many dynamic resources as ours, each waiting for the one before, refreshed and
- * changed as ours are. Their provider does nothing, and its program loads nothing but Pulumi's SDK.
+ * Measures the overhead of the Pulumi engine. The stack has as many dynamic resources as the real one, chained,
+ * refreshed and updated in the same way. Their provider does nothing, and the program loads only Pulumi's SDK.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ const provider = `exports.handler = () => ({
 const projectFiles = (resources: number): Record<string, string> => ({
   "Pulumi.yaml": "name: empty\nmain: program.cjs\nruntime: nodejs\noptions: { refresh: always }\n",
   "package.json": "{}\n",
-  // as in a checkout: see tools/quicker-sdk.cjs
+  // Disable Pulumi's TypeScript support, as a checkout does (see tools/quicker-sdk.cjs).
   "no-typescript.cjs": "delete process.env.PULUMI_NODEJS_TYPESCRIPT;\n",
   "program.cjs": `const { CustomResource } = require("@pulumi/pulumi");
 const inputs = { __provider: ${JSON.stringify(provider)}, turn: process.env.TURN };
@@ -30,7 +30,7 @@ for (let n = 0, dependsOn = []; n < ${resources}; n += 1)
 `,
 });
 
-/** Each runs pulumi over a change of every resource, and gives its seconds. */
+/** Each method runs Pulumi with a change to every resource, and returns the duration in seconds. */
 export interface EmptyStack {
   preview(): Promise<number>;
   up(): Promise<number>;

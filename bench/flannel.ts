@@ -1,9 +1,10 @@
 /**
- * `npm run bench:flannel [hosts]`: the endpoints of flannel on 200 hosts, as root on Linux. Real: FlannelNetwork's
- * check and update with their looks before and after, one SSH connection to an address of its own for each host, the
- * file replaced, every script. Played: one sshd has all the addresses, each session sees an /etc of its host (a mount
- * namespace), and systemctl is a script whose restart takes 0.2 to 1.0 s; no docker is tied to it. Wanted: at most 1.5
- * times what the chains need if nothing is ever idle.
+ * `npm run bench:flannel [hosts]`: times the update of flannel's endpoints on 200 hosts. Run it as root on Linux.
+ *
+ * These parts are real: FlannelNetwork's check and update, the collection of facts before and after, one SSH connection
+ * per host, the file replacement, and every script. The hosts are fake: one sshd serves all addresses, each session
+ * sees its host's own /etc (a mount namespace), systemctl is a script whose restart takes 0.2 to 1.0 s, and there is no
+ * docker. The target is at most 1.5 times the duration that the hosts' steps would need with no idle time.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -61,7 +62,7 @@ await main(async () => {
     const provider = engineProvider(flannelNetwork, () => session);
     const olds = { masters: fourMasterHosts, nodes: manyNodes };
     const quiet = console.log;
-    // the plan of 200 hosts fills a screen or two hundred
+    // Print only the summary lines, because the plan for 200 hosts is very long.
     console.log = (line: string) => (/\d hosts|left behind|proved;/.test(line) ? quiet(line) : undefined);
     const shown = performance.now();
     const found = await provider.check?.(olds, { masters: stayingAddresses, nodes: manyNodes });

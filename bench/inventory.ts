@@ -1,7 +1,7 @@
 /**
- * `npm run bench:inventory`: an inventory of 5,000 hosts edited, proved, and read by Ansible itself: its library's
- * parsing alone, and `ansible-inventory --list` as a whole. Prints milliseconds, the best of several runs; under 100 ms
- * is wanted for the edit of INI; of YAML the parser alone takes more.
+ * `npm run bench:inventory`: times editing and verifying an inventory of 5,000 hosts, and compares that with Ansible's
+ * parser and with `ansible-inventory --list`. Prints the best of several runs in milliseconds. The target is to edit an
+ * INI file in under 100 ms. For YAML, the parser alone takes longer than that.
  */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -70,7 +70,7 @@ function measure(): number {
   return edit < wanted ? 0 : 1;
 }
 
-/** What a run does with an inventory, in a process of its own. */
+/** Times everything that a run does with an inventory. It is called in a separate process, to measure the memory. */
 function wholeRun(form: "ini" | "yaml", hosts: number): number {
   const text = form === "yaml" ? largeYamlInventory(hosts) : largeInventory(hosts).text;
   const before = process.memoryUsage().rss;

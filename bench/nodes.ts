@@ -1,9 +1,10 @@
 /**
- * `npm run bench:nodes [-- [<case>…] [--nodes 200] [--runs 3]]`, as root on a machine that has started the lab before:
- * the seconds that declared nodes add to `pulumi preview` on a new lab of three masters. The cases are `unchanged`,
- * `master` (a master's line is deleted) and `node` (a node's line is deleted; against a stack that has only that node).
- * The nodes are played hosts, whose sshd shares the processors with pulumi; their Nodes are in the cluster and their
- * lines in the inventory only while they are declared. Wanted: at most 12 s in each case.
+ * `npm run bench:nodes [-- [<case>…] [--nodes 200] [--runs 3]]`: measures the time that declared nodes add to `pulumi
+ * preview` on a new lab of three masters. Run it as root on a machine that has started the lab before.
+ *
+ * The cases are `unchanged`, `master` (a master's line is deleted) and `node` (a node's line is deleted; the baseline
+ * is a stack with only that node). The nodes are fake hosts, whose sshd shares the CPUs with Pulumi. They have Nodes
+ * and inventory lines only while they are declared. The target is at most 12 s in each case.
  */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -24,9 +25,9 @@ import { main, showProgress } from "../tools/say.ts";
 import { type PlayedSshHosts, playedMachineId, playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
 
 const wantedSeconds = 12;
-/** Heartbeats are rare, since the lab's API takes its processor time from pulumi. */
+/** Heartbeats are infrequent, because the lab's API competes with Pulumi for CPU time. */
 const heartbeatSeconds = 25;
-/** The played nodes are numbered from here, apart from the lab's own. */
+/** The number of the first fake node, chosen to avoid the numbers of the lab's own nodes. */
 const firstNode = 100;
 
 const previewCases = {
@@ -41,9 +42,9 @@ type PreviewCase = keyof typeof previewCases;
 
 interface PreviewCost {
   readonly seconds: number;
-  /** Processor seconds of pulumi and all that it started. */
+  /** The CPU seconds of Pulumi and all its child processes. */
   readonly processor: number;
-  /** SSH connections to the nodes that ran a command. */
+  /** The number of SSH connections to nodes on which a command was run. */
   readonly connections: number;
   readonly commands: number;
 }
@@ -53,7 +54,7 @@ function previewCaseOf(word: string): PreviewCase {
   throw new Failed(`The cases are ${Object.keys(previewCases).join(", ")}, not ${word}.`);
 }
 
-/** The processor seconds of this process's children that have ended. */
+/** Returns the CPU seconds of this process's children that have exited. */
 function secondsOfChildren(): number {
   const [user = 0, system = 0] = readFileSync("/proc/self/stat", "utf8")
     .replace(/^.*\) /, "")
@@ -63,7 +64,7 @@ function secondsOfChildren(): number {
   return (user + system) / 100;
 }
 
-/** The median of some previews of a case; the stack's configuration is as before afterwards. */
+/** Runs several previews of a case and returns the median. The stack's configuration is restored afterwards. */
 async function measurePreview(
   stack: TestStack,
   played: PlayedSshHosts,
@@ -88,7 +89,7 @@ async function measurePreview(
   return median;
 }
 
-/** Gives these nodes a Node, a line in the inventory and one in the stack; the returned simulator keeps them Ready. */
+/** Adds these nodes to the cluster, the inventory and the stack. The returned simulator keeps their Nodes Ready. */
 async function declareNodes(
   stack: TestStack,
   { sshd }: PlayedSshHosts,
@@ -117,7 +118,7 @@ function costInWords(name: PreviewCase, count: number, without: PreviewCost, cos
   );
 }
 
-/** The seconds that one command on every node takes without Pulumi, as many at a time as in a preview. */
+/** Times one command on every node without Pulumi, with the same concurrency as a preview. */
 async function measureCommand(
   { sshd, knownHosts }: PlayedSshHosts,
   nodes: readonly [string, string][],
@@ -146,7 +147,7 @@ await main(async () => {
   const cases = (positionals.length > 0 ? positionals : Object.keys(previewCases)).map(previewCaseOf);
   const nodes = Object.entries(playedNodeAddresses(Number(values.nodes), firstNode));
   await resetLab({ masters: 3 });
-  // a pod of the DaemonSet on every node would keep the lab's controllers busy
+  // Delete the DaemonSet, because one of its pods on every node would keep the lab's controllers busy.
   await askLabApi("DELETE", "/apis/apps/v1/namespaces/demo/daemonsets/agent");
   const played = await startPlayedHosts(
     Object.fromEntries(nodes),

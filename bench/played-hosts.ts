@@ -1,4 +1,4 @@
-/** Many hosts on this machine: one sshd has all their addresses, and a login sees the name and /etc of its host. */
+/** Fakes many hosts on this machine. One sshd serves all addresses, and each login sees its host's name and /etc. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,18 +9,18 @@ import { type Sshd, startSshd } from "../tests/remote/sshd.ts";
 
 export interface PlayedSshHosts {
   readonly sshd: Sshd;
-  /** It is removed by `stop`. */
+  /** The temporary folder with the hosts' files. `stop` removes it. */
   readonly folder: string;
-  /** Their lines of known_hosts. */
+  /** The hosts' lines for known_hosts. */
   readonly knownHosts: readonly string[];
   /** The path of a host's /etc/sysconfig/flanneld on this machine. */
   confAt(address: string): string;
-  /** One line for each command so far, which is the same for the commands of one connection. */
+  /** Returns one line for each command run so far. Commands on the same connection have identical lines. */
   commands(): string[];
   stop(): Promise<void>;
 }
 
-/** Names and loopback addresses for that many nodes, numbered from `first`. */
+/** Returns names and loopback addresses for `count` nodes, numbered from `first`. */
 export const playedNodeAddresses = (count: number, first = 0): Record<string, string> =>
   Object.fromEntries(
     Array.from({ length: count }, (_, n) => [`node-${first + n}.example.com`, `127.2.${n >> 7}.${1 + (n & 127)}`]),
@@ -30,7 +30,7 @@ export const playedMachineId = (address: string): string => createHash("md5").up
 
 const confIn = (hostsFolder: string, address: string): string => join(hostsFolder, address, "etc/sysconfig/flanneld");
 
-/** An /etc for each host, with how long its flanneld takes to restart. */
+/** Creates a host's /etc, including a file that sets how long its flanneld takes to restart. */
 function plantHost(hostsFolder: string, address: string, conf: string, at: number): void {
   mkdirSync(join(hostsFolder, address, "etc/sysconfig"), { recursive: true });
   mkdirSync(join(hostsFolder, address, "lock"));
@@ -38,7 +38,7 @@ function plantHost(hostsFolder: string, address: string, conf: string, at: numbe
     if (existsSync(join("/etc", name))) copyFileSync(join("/etc", name), join(hostsFolder, address, "etc", name));
   writeFileSync(confIn(hostsFolder, address), conf);
   writeFileSync(join(hostsFolder, address, "etc/machine-id"), `${playedMachineId(address)}\n`);
-  // spread evenly over 0.2 … 1.0 s, in no order
+  // The restart times are spread evenly between 0.2 and 1.0 s, in a scrambled order.
   writeFileSync(join(hostsFolder, address, "etc/restart-takes"), (0.2 + 0.8 * ((at * 0.618) % 1)).toFixed(2));
   writeFileSync(join(hostsFolder, address, "etc/started"), String(Math.ceil(Date.now() / 1000) + 1));
 }
@@ -59,7 +59,7 @@ show*) printf 'LoadState=loaded\\nActiveState=active\\nUnitFileState=enabled\\n'
 esac
 `,
   );
-  // the masters' etcd and API, which are asked after each of their restarts
+  // These scripts fake a master's etcd and API, which are checked after flanneld restarts on that master.
   script(
     join(hostsFolder, "bin/etcdctl"),
     `case "$*" in
@@ -79,7 +79,7 @@ exec nsenter --target "$(cat "${hostsFolder}/$3/pid")" --mount --uts sh -c "$SSH
   );
 }
 
-/** Keeps the namespaces of a host, in which it has its own name and /etc. */
+/** Starts a process that holds the namespaces in which a host has its own name and /etc. */
 function startHostNamespace(hostsFolder: string, name: string, address: string): ChildProcess {
   const inside =
     'hostname "$1" && mount --bind "$0/etc" /etc && mount --bind "$0/lock" /run/lock && echo $$ >"$0/pid" && exec sleep 3600';
@@ -89,8 +89,8 @@ function startHostNamespace(hostsFolder: string, name: string, address: string):
 }
 
 /**
- * Starts the hosts, as root on Linux.
- * @param hosts name → loopback address
+ * Starts the hosts. This needs root on Linux.
+ * @param hosts the loopback address of each host, by name
  * @param conf the text of each host's /etc/sysconfig/flanneld
  */
 export async function startPlayedHosts(hosts: Readonly<Record<string, string>>, conf: string): Promise<PlayedSshHosts> {

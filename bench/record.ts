@@ -1,4 +1,4 @@
-/** `npm run bench:record`: how long `record` takes after ten years of nightly backups, with a heap of 64 MiB. */
+/** `npm run bench:record`: times the `record` command after ten years of nightly backups, with a heap of 64 MiB. */
 import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -50,7 +50,7 @@ const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("controllers first, and another must hold the lease; then the API", () => {
+  it("stops the controllers and waits for their leases to move before it stops the API", () => {
     const steps = [...planControllers(world, change), ...planStaticPods(world, change)];
     assert.deepEqual(
       steps.map((step) => step.do === "disable-manifest" && [step.host, step.manifest, step.port, step.lease]),
@@ -65,7 +65,7 @@ describe("retiring one of four masters", () => {
     ]);
   });
 
-  it("every edit carries the text and the hash that were read, and its diff has both", () => {
+  it("every edit includes the original text and its hash, and its diff shows a removed line", () => {
     for (const [, plan] of chainPlanners)
       for (const edit of plan(world, change).flatMap(editsOfStep)) {
         assert.deepEqual(edit.before, fileFactsOf(edit.before.path, edit.before.text));
@@ -73,7 +73,7 @@ describe("retiring one of four masters", () => {
       }
   });
 
-  it("nothing of it is on the leaving host but its own pods and services", () => {
+  it("the only steps on the leaving host stop its own pods and services", () => {
     const steps = chainPlanners.flatMap(([, plan]) => plan(world, change)).filter((step) => step.host === master(3));
     assert.deepEqual(
       steps.map((step) => step.do),
@@ -82,7 +82,7 @@ describe("retiring one of four masters", () => {
   });
 });
 
-describe("a host that leaves does so in its roles", () => {
+describe("the roles of a leaving host decide which resources have steps", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const { address } = leavingHosts(change)[master(3)] ?? assert.fail();
   const stepsIn = (plan: Planner, roles: readonly Role[]): string[] =>
@@ -101,7 +101,7 @@ describe("a host that leaves does so in its roles", () => {
     ["node", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "NodeDrain", "NodeRemoval"],
   ];
   for (const [role, ...planners] of byRole)
-    it(`${role}: work for ${planners.join(", ")}; others only take its name out of files`, () =>
+    it(`the role ${role} adds steps to ${planners.join(", ")}`, () =>
       assert.deepEqual(
         chainPlanners
           .filter(([, plan]) => stepsIn(plan, [role]).length > stepsIn(plan, []).length)
@@ -110,13 +110,13 @@ describe("a host that leaves does so in its roles", () => {
       ));
 });
 
-describe("nothing leaves: nothing to do", () => {
+describe("when no host leaves", () => {
   for (const count of [1, 3, 4]) {
     const { world, change } = removalPlanOf(count, []);
     for (const [name, plan] of chainPlanners)
-      it(`${name} of ${count}`, () => assert.deepEqual(plan(world, change), []));
+      it(`${name} plans nothing for ${count} masters`, () => assert.deepEqual(plan(world, change), []));
   }
-  it("not even for a hand-made mess: that is drift of nobody who leaves", () => {
+  it("no resource repairs files that were broken manually", () => {
     const { world, change } = removalPlanOf(4, []);
     const mess = withFile(
       withMasterConfig(world, lb0, (text) => swap(text, "master3 192.168.55.21", "x 10.9.9.9")),
@@ -131,13 +131,13 @@ describe("nothing leaves: nothing to do", () => {
   });
 });
 
-describe("what is already so is no step", () => {
+describe("work that is already done is not planned again", () => {
   const run = (count: number, leaving: number[], leader = 0) => {
     const { change } = removalPlanOf(count, leaving);
     return { world: healthyWorld(count, leavingHostNames(change), leader), change };
   };
 
-  it("once a resource's steps are done it has none, and no other has more than before", () => {
+  it("after a resource's steps are applied, its plan is empty and no other plan has new steps", () => {
     const { world: start, change } = run(4, [3], 3);
     let world = start;
     for (const [name, plan] of chainPlanners) {
@@ -154,7 +154,7 @@ describe("what is already so is no step", () => {
     );
   });
 
-  it("stopped after any step, the rest is planned again, and no step that is done", () => {
+  it("after an interruption at any step, exactly the remaining steps are planned", () => {
     for (const [count, leaving] of [
       [4, [3]],
       [5, [1, 4]],
@@ -164,7 +164,7 @@ describe("what is already so is no step", () => {
       for (const [name, plan] of chainPlanners) {
         const all = plan(world, change);
         for (const [at, step] of all.entries()) {
-          // one edit takes every leaving host out, and the restart behind it is found by the age of the process
+          // One edit removes all leaving hosts. The restart that follows is detected from the age of the process.
           assert.deepEqual(
             briefSteps(plan(world, change)),
             briefSteps(all.slice(at)),
@@ -180,7 +180,7 @@ describe("what is already so is no step", () => {
     }
   });
 
-  it("two that leave: one edit and one reload for each load balancer, everything else for both", () => {
+  it("for two leaving masters, each file is edited once and each API is restarted once", () => {
     const { world, change } = run(5, [1, 4]);
     const step = onlyStep(planBalancer(lb1)(world, change));
     assert.deepEqual(changedText(step), [
@@ -213,7 +213,7 @@ describe("what is already so is no step", () => {
   });
 
   const { world, change } = run(4, [3]);
-  it("the manifest is moved and the port is closed", () => {
+  it("Controllers and StaticPods plan nothing if the manifests are moved and the ports are closed", () => {
     const done = withMaster(world, master(3), {
       pods: ["etcd.yaml"],
       listeners: [{ port: 2379, since: startedAt }],
@@ -222,13 +222,13 @@ describe("what is already so is no step", () => {
   });
 });
 
-describe("the leaving host is gone, and that is acknowledged", () => {
+describe("when the leaving host is gone and that is acknowledged", () => {
   const { world: whole, change } = removalPlanOf(4, [3], [`host-gone:${master(3)}`]);
   const world = unreachable(whole, master(3));
   const plans: [string, Planner][] = [["MasterBackup", planBackups], ["EtcdSnapshot", planSnapshot], ...chainPlanners];
 
   for (const [name, plan] of plans)
-    it(`${name}: nothing on it, everything else as ever`, () => {
+    it(`${name} skips the steps on that host and keeps all others`, () => {
       const [here, ever] = [plan(world, change), plan(whole, removalPlanOf(4, [3]).change)];
       assert.deepEqual(
         briefSteps(here).filter((step) => step.endsWith(master(3))),
@@ -237,13 +237,13 @@ describe("the leaving host is gone, and that is acknowledged", () => {
       const isOnLeaving = (step: Step) => step.host === master(3) || step.do === "drain";
       assert.deepEqual(briefSteps(here), briefSteps(ever.filter((step) => !isOnLeaving(step))));
     });
-  it("a host that answers after all gets its backup and its drain", () => {
+  it("a host that does answer is still backed up and drained", () => {
     assert.ok(briefSteps(planBackups(whole, change)).includes(`backup ${master(3)}`));
     assert.ok(briefSteps(planDrain(whole, change)).includes(`drain ${master(0)}`));
   });
 });
 
-describe("what cannot be edited is refused with host and path", () => {
+describe("a file that cannot be edited is refused with its host and path", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const cases: [what: string, plan: Planner, world: World, message: RegExp][] = [
     [
@@ -283,7 +283,7 @@ describe("what cannot be edited is refused with host and path", () => {
     it(what, () => assert.throws(() => plan(state, change), { name: "Refusal", message }));
 });
 
-describe("what could not be asked is not done", () => {
+describe("a planner refuses if it lacks the facts that it needs", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const refused = { unreachable: "connection refused" };
   const silent: World = { ...world, cluster: refused };
@@ -296,9 +296,9 @@ describe("what could not be asked is not done", () => {
   const noMember = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
   const nobody = (state: World): World => ({ ...state, hosts: {} });
   const cases: [what: string, plan: Planner, world: World, message: string][] = [
-    ["a survivor, for the snapshot", planSnapshot, lost0, off(0)],
+    ["a remaining master, for the snapshot", planSnapshot, lost0, off(0)],
     [
-      "every survivor's etcd, for the snapshot",
+      "every remaining master's etcd, for the snapshot",
       planSnapshot,
       withEtcd(world, { healthy: false }),
       "no healthy surviving etcd member to take a snapshot of",
@@ -310,7 +310,7 @@ describe("what could not be asked is not done", () => {
       `${lb0} could not be asked: ${lb0}: ${handshake}`,
     ],
     [
-      "a load balancer that was not looked at",
+      "a load balancer that was not queried",
       planBalancer(lb1),
       { ...world, balancers: {} },
       `${lb1} could not be asked: it was not looked at`,
@@ -327,22 +327,22 @@ describe("what could not be asked is not done", () => {
     ["the leaving master, for its pods", planStaticPods, lost3, off(3)],
     ["the leaving master and the cluster, for its pods", planStaticPods, { ...lost3, cluster: refused }, noCluster],
     [
-      "every survivor's etcd",
+      "every remaining master's etcd",
       planMembership,
       withEtcd(world, { healthy: false }),
       "no healthy etcd member that stays could be asked",
     ],
-    ["every survivor", planMembership, nobody(world), "no healthy etcd member that stays could be asked"],
+    ["every remaining master", planMembership, nobody(world), "no healthy etcd member that stays could be asked"],
     ["the leaving master, for its etcd pod", planMembership, lost3, off(3)],
-    ["a survivor, for its etcd.conf", planMembership, unreachable(noMember, master(1)), off(1)],
-    ["a survivor, for its master-config", planMasterConfig, lost1, off(1)],
+    ["a remaining master, for its etcd.conf", planMembership, unreachable(noMember, master(1)), off(1)],
+    ["a remaining master, for its master-config", planMasterConfig, lost1, off(1)],
     [
-      "a survivor that was not looked at",
+      "a remaining master that was not queried",
       planMasterConfig,
       nobody(world),
       `${master(1)} could not be asked: it was not looked at`,
     ],
-    ["a survivor, for its flannel", planFlannel, lost1, off(1)],
+    ["a remaining master, for its flannel", planFlannel, lost1, off(1)],
     ["the cluster, for the endpoints", planEndpoints, silent, noCluster],
     ["the list of nodes, for the endpoints", planEndpoints, unknown, noNodes],
     ["the leaving master, for its node service", planNodeRemoval, lost3, off(3)],
@@ -370,9 +370,9 @@ describe("what could not be asked is not done", () => {
   const local = { freeForArchive: undefined, keyFlaw: undefined };
   const nothing: World = { hosts: {}, balancers: {}, nodes: {}, inventory: refused, cluster: refused, local };
   for (const [name, plan] of chainPlanners)
-    it(`nobody leaves, nobody need be asked: ${name}`, () =>
+    it(`${name} needs no facts if no host leaves`, () =>
       assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
-  it("the planners that name what is left of a host are the chain's but for the drain, the static pods and the return", () => {
+  it("clusterPlans has the chain's planners, except those for the CAs, controllers, drain, static pods and return", () => {
     const cluster = chainPlanners.filter(
       ([name]) => !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
     );
@@ -381,7 +381,7 @@ describe("what could not be asked is not done", () => {
       cluster.map(([, plan]) => briefSteps(plan(world, change))),
     );
   });
-  it("a leaving host whose Node is deleted need not answer any more", () => {
+  it("a leaving host may be unreachable once its Node is deleted", () => {
     const forgotten = withCluster(lost3, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
     assert.deepEqual(planControllers(forgotten, change), []);
     assert.deepEqual(planStaticPods(forgotten, change), []);
@@ -393,5 +393,5 @@ describe("what could not be asked is not done", () => {
   });
 });
 
-it("configured before it was started, in every world here", () =>
+it("in the test fixtures, a host is configured, then started, then probed", () =>
   assert.ok(configuredAt < startedAt && startedAt < probedAt));

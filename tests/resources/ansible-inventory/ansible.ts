@@ -1,22 +1,22 @@
-/** Asks the Ansible that is installed here how it reads inventories: one process for any number of them. */
+/** Queries how the locally installed Ansible reads inventories. One process handles any number of inventories. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 const ansibleProgram = spawnSync("sh", ["-c", "command -v ansible-inventory"], { encoding: "utf8" }).stdout.trim();
 
-/** For a test's `skip`: `npm run test:lab` installs it, so only a run of a single file may lack it. */
+/** A value for a test's `skip` option. `npm run test:lab` installs Ansible, but a run of one file may lack it. */
 export const withoutAnsible =
   ansibleProgram === "" ? "there is no ansible-inventory here (apt-get install ansible-core)" : false;
 
-/** A file's name (its extension says how it is read) and its text. */
+/** A file's name and its text. The name's extension decides how Ansible parses the text. */
 export type NameAndText = readonly [name: string, text: string];
 
 export interface AnsibleCase {
   readonly files: readonly NameAndText[];
-  /** Values as a file spells them, to be read as that form reads them. */
-  /** As with `hash_behaviour = merge` in ansible.cfg. */
+  /** Whether to merge variables, like `hash_behaviour = merge` in ansible.cfg. */
   readonly merge?: boolean;
+  /** Variable values as they are written in a file, each with the format in which Ansible should parse it. */
   readonly values?: readonly (readonly ["ini" | "yaml", string])[];
 }
 
@@ -24,15 +24,15 @@ export type AnsibleReading =
   | { readonly error: string }
   | {
       readonly error?: never;
-      /** Every group of a host, `all` included, sorted; its merged variables, each spelt with its type. */
+      /** For each host: its sorted groups (including `all`) and its merged variables, printed with their types. */
       readonly hosts: Readonly<Record<string, { groups: string[]; variables: Record<string, string> }>>;
-      /** Group → hosts, in Ansible's order. */
+      /** The hosts of each group, in Ansible's order. */
       readonly groups: Readonly<Record<string, string[]>>;
-      /** `values` of the case, spelt with their types. */
+      /** The parsed `values` of the case, each printed with its type. */
       readonly values: readonly string[];
     };
 
-/** What Ansible says of each case, in their order. */
+/** Returns how Ansible reads each case, in the order of the cases. */
 export function readWithAnsible(cases: readonly AnsibleCase[]): AnsibleReading[] {
   const python = /^#! *(\S+)/.exec(readFileSync(ansibleProgram, "utf8"))?.[1] ?? "python3";
   const { status, stdout, stderr } = spawnSync(python, [join(import.meta.dirname, "ansible-eyes.py")], {

@@ -1,4 +1,4 @@
-/** An inventory in a git work tree: told, committed when asked, and nothing else; with real git. */
+/** Tests with real git that an inventory's work tree is reported, and that edits are committed only on request. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -55,7 +55,7 @@ const withCommitSetting = (commit: boolean, wanted = change) => ({
   ...wanted,
   settings: { ...wanted.settings, inventory: { ...wanted.settings.inventory, commit } },
 });
-/** As the session looks. */
+/** Collects the facts in the same way as a session. */
 async function lookAtWorkTree(wanted: Change): Promise<World> {
   const path = join(tree, "hosts");
   const { stdout } = await thisMachine.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
@@ -79,7 +79,7 @@ async function applySteps(steps: readonly Step[]): Promise<void> {
 const stepKinds = (steps: readonly Step[]) => steps.map((step) => step.do);
 
 describe("an inventory in a git work tree", () => {
-  it("is committed: exactly that file, with the plan as its message, by git's own author, and hooks run", async () => {
+  it("commits only that file, with the plan as the message and git's configured author, and runs the hooks", async () => {
     put("other", "staged\n");
     git("add", "other");
     put(".git/hooks/commit-msg", '#!/bin/sh\necho "Hooked: yes" >> "$1"\n', 0o755);
@@ -97,7 +97,7 @@ describe("an inventory in a git work tree", () => {
     assert.equal(git("rev-list", "--count", "HEAD"), "2\n");
   });
 
-  it("a run that ended between the edit and the commit: the next one commits", async () => {
+  it("commits on the next run if a run stopped between the edit and the commit", async () => {
     const steps = await planInTree();
     await applySteps(steps.slice(0, 1));
     const again = await planInTree();
@@ -107,7 +107,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual(await planInTree(), []);
   });
 
-  it("git says no: the edit stands, the plan still has the commit, and says why it failed", async () => {
+  it("if git rejects the commit, keeps the edit, still plans the commit, and reports the reason", async () => {
     put(".git/hooks/pre-commit", "#!/bin/sh\necho 'no ticket' >&2\nexit 1\n", 0o755);
     const steps = await planInTree();
     await assert.rejects(applySteps(steps), /no ticket/);
@@ -116,7 +116,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual([left?.do, left?.apart, none], ["commit-inventory", true, []]);
   });
 
-  it("with changes of others: told, and with `commit` refused; once edited by us they are not committed", async () => {
+  it("reports other people's changes, refuses them with `commit`, and never commits them", async () => {
     put("hosts", `${inventoryText(4)}# mine\n`);
     assert.match(
       renderSteps(await planInTree(false)),
@@ -127,7 +127,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual(await planInTree(), []);
   });
 
-  it("without `commit` it is told where it is", async () => {
+  it("reports the work tree if `commit` is not set", async () => {
     const steps = await planInTree(false);
     assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
     assert.match(
@@ -136,7 +136,7 @@ describe("an inventory in a git work tree", () => {
     );
   });
 
-  it("not tracked, or in no work tree: not committed", async () => {
+  it("does not commit a file that is untracked or outside a work tree", async () => {
     git("rm", "-q", "--cached", "hosts");
     const steps = await planInTree();
     assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
@@ -146,7 +146,7 @@ describe("an inventory in a git work tree", () => {
   });
 
   const message = () => git("log", "-1", "--format=%s%n%n%b");
-  it("two hosts that were retired by one run, killed before the commit, and of whom nothing is left: the next one commits", async () => {
+  it("commits on the next run if a run retired two hosts completely and was killed before the commit", async () => {
     const { change: two } = removalPlanOf(4, [2, 3]);
     await applySteps((await planInTree(true, two)).slice(0, 1));
     const later: Change = withRetired(withLeaving(two, {}), addressesOf(leavingHosts(two)));
@@ -161,7 +161,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual(await planInTree(true, later), []);
   });
 
-  it("one retired and not committed, then another: both are committed, unless somebody else wrote in between", async () => {
+  it("commits two consecutive retirements together, unless someone else edited the file in between", async () => {
     await applySteps((await planInTree()).slice(0, 1));
     const { change: next } = removalPlanOf(3, [2]);
     const second: Change = withRetired(next, addressesOf({ ...leavingHosts(next), ...leavingHosts(change) }));
@@ -175,7 +175,7 @@ describe("an inventory in a git work tree", () => {
     assert.equal(git("status", "--porcelain", "--", "hosts"), "");
   });
 
-  it("a node that an earlier run took out under its Node's name is committed, when nobody leaves any more", async () => {
+  it("commits an earlier run's removal of a node under its Node name, even if no host is leaving now", async () => {
     const nodesOut = { worker: { address: "192.0.2.9", node: "node-0.example.com" } };
     const later: Change = withRetiredNodes(withRetired(removalPlanOf(4, []).change, {}), nodesOut);
     const leaves = asNodes(addressesOf(nodesOut));
@@ -191,7 +191,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual(await planInTree(true, later), []);
   });
 
-  it("so is one that has kept its member", async () => {
+  it("commits an earlier run's removal of a node that kept its etcd member", async () => {
     put("hosts", `${inventoryText(4)}both\n[etcd]\nboth\n`);
     git("commit", "-q", "-m", "second", "hosts");
     put("hosts", `${inventoryText(4)}[etcd]\nboth\n`);
@@ -203,7 +203,7 @@ describe("an inventory in a git work tree", () => {
     assert.match(message(), /hosts: take both out of every group but \[etcd\]/);
   });
 
-  describe("a master that is put back", () => {
+  describe("a master that is restored", () => {
     const stays: Change = withLeaving(
       withStaying(withCommitSetting(true), { ...stayingHosts(change), ...leavingHosts(change) }),
       {},
@@ -216,7 +216,7 @@ describe("an inventory in a git work tree", () => {
       git("commit", "-q", "-m", "by hand", "hosts");
     });
 
-    it("is committed, also by the run after one that was killed before the commit", async () => {
+    it("is committed, even if the previous run was killed before the commit", async () => {
       const steps = await plans();
       assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
       await applySteps(steps.slice(0, 1));
@@ -233,7 +233,7 @@ describe("an inventory in a git work tree", () => {
       assert.deepEqual(await plans(), []);
     });
 
-    it("is told, and nothing is done, where others changed the file", async () => {
+    it("is only reported if someone else changed the file", async () => {
       put("hosts", `${inventoryText(3)}# mine\n`);
       assert.deepEqual(await plans(), []);
       assert.match(

@@ -1,4 +1,4 @@
-/** Configurations of Ansible, and the default inventory of each. */
+/** Test cases: Ansible configurations, and the default inventory that each of them selects. */
 import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -31,7 +31,7 @@ export function putCfgFile(name: string, text: string): void {
 
 interface Case {
   readonly what: string;
-  /** Path below the root → text. */
+  /** The text of each file, by its path relative to the root folder. */
   readonly files?: Readonly<Record<string, string>>;
   readonly environment?: Record<string, string>;
   readonly open?: boolean;
@@ -98,7 +98,7 @@ for (const [value, path] of [
     through: /other/,
   });
 
-/** Spelt as `configparser` takes them. */
+/** Variants of the syntax that Python's `configparser` accepts. */
 const spellings: [what: string, text: string][] = [
   ["a colon", "[defaults]\ninventory: ./hosts\n"],
   ["capitals", "[defaults]\nINVENTORY = ./hosts\n"],

@@ -1,4 +1,4 @@
-/** Inventories as they lie on a machine: found, read, replaced, and the copies that are kept, with real files. */
+/** Tests with real files how inventories are found, read and replaced, and which copies are kept. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import {
@@ -71,9 +71,9 @@ async function readableInventory(path = folder, words = ""): Promise<InventoryFa
   assert.ok(!("unreachable" in facts), JSON.stringify(facts));
   return facts;
 }
-/** What openshift-ansible's playbooks pass over in a folder. */
+/** The files that openshift-ansible's playbooks ignore in an inventory folder. */
 const asPlaybooks = { ANSIBLE_INVENTORY_IGNORE: "secrets.py,.pyc,.cfg,.crt,.ini" };
-/** As Ansible says, sorted. */
+/** Returns the hosts that Ansible lists, sorted. */
 function hostsListedByAnsible(path: string, environment: Readonly<Record<string, string>> = {}): string[] {
   const output = execFileSync("ansible", ["-i", path, "all", "--list-hosts"], {
     encoding: "utf8",
@@ -84,8 +84,8 @@ function hostsListedByAnsible(path: string, environment: Readonly<Record<string,
 }
 const namesOf = (paths: readonly string[]): string[] => paths.map((path) => path.slice(folder.length + 1));
 
-describe("an inventory is found", () => {
-  it("a file, by its name, with where it really is and the copies of it", async () => {
+describe("finding an inventory", () => {
+  it("finds a file by its name, with its real path and its kept copies", async () => {
     const real = put("real", "[masters]\nm1\n");
     put("real.before-101010-abcdef", "");
     put("real.before-by-me", "");
@@ -100,7 +100,7 @@ describe("an inventory is found", () => {
     assert.equal(facts.folder, undefined);
   });
 
-  it("a folder, as Ansible itself reads it", { skip: withoutAnsible }, async () => {
+  it("reads a folder in the same way as Ansible", { skip: withoutAnsible }, async () => {
     const read = ["01-a", "B.yml", "a", "sub/deeper/z", "sub/x.json", "ü b"];
     // prettier-ignore
     const strays = [
@@ -188,14 +188,14 @@ describe("an inventory is found", () => {
       assert.match(facts.unreachable, why);
     });
 
-  it("a file that is executable and no script, and a script that is not executable, are texts", async () => {
+  it("reads an executable file that is not a script, and a script that is not executable, as text", async () => {
     put("a", "h1\n", 0o755);
     put("b", "#!/bin/sh\n", 0o644);
     assert.equal(inventoryFiles(await readableInventory()).length, 2);
   });
 });
 
-describe("an inventory is edited", () => {
+describe("editing an inventory", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const keeping = (keep: number) => ({
     ...change,
@@ -212,7 +212,7 @@ describe("an inventory is edited", () => {
   }
   const run = (n: number): string => `10101${n}-abcdef`;
 
-  it("with its mode, through its link, and with a bounded number of copies", async () => {
+  it("preserves the file's mode and symbolic link, and limits the number of copies", async () => {
     const real = put("real", inventoryText(4), 0o640);
     symlinkSync("real", join(folder, "hosts"));
     const others = ["real.before-mine", "real.before-101010-abcdef.txt", "reala.before-101010-abcdef.orig"];
@@ -237,7 +237,7 @@ describe("an inventory is edited", () => {
     for (const name of others) assert.ok(existsSync(join(folder, name)), name);
   });
 
-  it("nothing is removed when the file has changed since it was read", async () => {
+  it("removes nothing if the file has changed since it was read", async () => {
     const path = put("hosts", inventoryText(4));
     for (const n of [1, 2, 3]) put(`hosts.before-${run(n)}`, "");
     const [step] = planInventory({ ...world, inventory: await readableInventory(path) }, keeping(1));
@@ -249,7 +249,7 @@ describe("an inventory is edited", () => {
     assert.equal(readdirSync(folder).length, 4);
   });
 
-  it("each file of a folder, and what is kept is no inventory", { skip: withoutAnsible }, async () => {
+  it("edits each file of a folder, and Ansible does not read the kept copies", { skip: withoutAnsible }, async () => {
     put("01", "[masters]\nmaster-[0:3].example.com\n");
     put("02.yml", "etcd:\n  hosts:\n    master-3.example.com: # leader\n    master-0.example.com:\n");
     assert.equal((await carryOut(folder, 7, run(1))).length, 2);
@@ -285,7 +285,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     }
   }
 
-  it("are edited as the others are", { skip: withoutAnsible }, async () => {
+  it("are edited like the other files", { skip: withoutAnsible }, async () => {
     put("hosts", masters(4));
     put("more.txt", "[nodes]\nmaster-3.example.com\nnode-0.example.com\n");
     put("site.retry", "master-3.example.com\nmaster-0.example.com\n");
@@ -308,7 +308,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     assert.deepEqual(await plan(), []);
   });
 
-  it("a backup stays what it is, and the command that is told moves it aside", { skip: withoutAnsible }, async () => {
+  it("a backup file is not edited, and the suggested command moves it aside", { skip: withoutAnsible }, async () => {
     put("hosts", masters(4));
     put("hosts.bak", `${masters(4)}master-9.example.com\n`);
     put("hosts~", masters(3));
@@ -330,7 +330,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     assert.ok(!hostsListedByAnsible(folder, asPlaybooks).some((name) => /master-[39]/.test(name)));
   });
 
-  it("several are moved by one command", async () => {
+  it("several backup files are moved by one command", async () => {
     put("hosts", masters(4));
     for (const name of ["hosts~", "it's ours.bak"]) put(name, masters(4));
     const why = await plan().then(() => "", messageOf);
@@ -338,14 +338,14 @@ describe("files that only openshift-ansible's playbooks read", () => {
     assert.equal((await plan()).length, 1);
   });
 
-  it("a copy that an earlier release kept is told, with the command, and stops nobody", async () => {
+  it("a copy from an earlier release is reported with the command, and does not block the run", async () => {
     put("hosts", masters(4));
     put("hosts.before-101010-abcdef.orig", masters(4));
     assert.equal((await plan()).length, 1);
     assert.match((await notes()).join("\n"), /playbooks read .*\.orig too, .* rename it with `mv -n -- /);
   });
 
-  it("prose counts as far as Ansible takes it for hosts", { skip: withoutAnsible }, async () => {
+  it("plain text is only relevant where Ansible parses it as hosts", { skip: withoutAnsible }, async () => {
     put("hosts", masters(4));
     const readme = put(
       "README.md",
@@ -359,7 +359,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     assert.ok(hostsListedByAnsible(folder, asPlaybooks).includes("master-3.example.com"));
   });
 
-  it("two edits of a run keep two copies that nobody reads", async () => {
+  it("two edits in one run keep two copies, which Ansible ignores", async () => {
     for (let n = 0; n < 2; n += 1) {
       put("hosts", masters(4));
       await carryOut();
@@ -370,13 +370,13 @@ describe("files that only openshift-ansible's playbooks read", () => {
   });
 });
 
-describe("variables beside an inventory", () => {
+describe("host variables next to an inventory", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const words = hostPatterns("master-3.example.com", "192.168.55.21").whole;
   const inventory = { ...change.settings.inventory, moveHostVars: true };
   const asked = { ...change, settings: { ...change.settings, inventory } };
 
-  it("are found beside a file and in a folder, without their values", async () => {
+  it("are found next to a file and in a folder, without collecting their values", async () => {
     const path = put("hosts", "master-3.example.com\n");
     const hostVars = put("host_vars/master-3.example.com/main.yml", "password: canary\nname: master-3.example.com\n");
     put("host_vars/m1.yml", "# master-33.example.com\n");
@@ -398,41 +398,48 @@ describe("variables beside an inventory", () => {
     assert.deepEqual((await readableInventory(path)).named, []);
   });
 
-  it("are moved aside, where Ansible takes them for nobody's; twice is once", { skip: withoutAnsible }, async () => {
-    const path = put("hosts", "master-3.example.com\nm1\nalias ansible_host=192.168.55.21\n");
-    put("host_vars/master-3.example.com/main.yml", "canary: 1\n");
-    put("host_vars/alias.yml", "canary: 2\n", 0o600);
-    put("host_vars/m1", "other: 3\n");
-    const steps = planInventory({ ...world, inventory: await readableInventory(path, words) }, asked);
-    const [step] = steps;
-    assert.ok(step?.do === "move-host-vars");
-    const context = { session: { run: "101010-abcdef" }, change: asked } as unknown as StepContext;
-    for (let n = 0; n < 2; n += 1) await moveHostVars(context, step);
-    const at = join(folder, "host_vars");
-    assert.deepEqual(readdirSync(at).toSorted(), ["m1", "retired-101010-abcdef"]);
-    assert.deepEqual(readdirSync(join(at, "retired-101010-abcdef")).toSorted(), ["alias.yml", "master-3.example.com"]);
-    assert.equal(statSync(join(at, "retired-101010-abcdef")).mode & 0o777, 0o700);
-    const listed = execFileSync("ansible-inventory", ["-i", path, "--list"], {
-      encoding: "utf8",
-      env: { ...process.env, LC_ALL: "C.UTF-8" },
-    });
-    assert.ok(!listed.includes("canary") && listed.includes('"other": 3'), listed);
-    // another one of the same name is not overwritten
-    put("host_vars/alias.yml", "canary: 4\n");
-    await assert.rejects(moveHostVars(context, step), /is there already/);
-    assert.equal(readFileSync(join(at, "alias.yml"), "utf8"), "canary: 4\n");
-    assert.deepEqual(
-      planInventory({ ...world, inventory: await readableInventory(path, words) }, asked).map((step) => step.do),
-      ["move-host-vars", "edit-inventory"],
-    );
-  });
+  it(
+    "are moved to a folder that Ansible ignores, and a second move changes nothing",
+    { skip: withoutAnsible },
+    async () => {
+      const path = put("hosts", "master-3.example.com\nm1\nalias ansible_host=192.168.55.21\n");
+      put("host_vars/master-3.example.com/main.yml", "canary: 1\n");
+      put("host_vars/alias.yml", "canary: 2\n", 0o600);
+      put("host_vars/m1", "other: 3\n");
+      const steps = planInventory({ ...world, inventory: await readableInventory(path, words) }, asked);
+      const [step] = steps;
+      assert.ok(step?.do === "move-host-vars");
+      const context = { session: { run: "101010-abcdef" }, change: asked } as unknown as StepContext;
+      for (let n = 0; n < 2; n += 1) await moveHostVars(context, step);
+      const at = join(folder, "host_vars");
+      assert.deepEqual(readdirSync(at).toSorted(), ["m1", "retired-101010-abcdef"]);
+      assert.deepEqual(readdirSync(join(at, "retired-101010-abcdef")).toSorted(), [
+        "alias.yml",
+        "master-3.example.com",
+      ]);
+      assert.equal(statSync(join(at, "retired-101010-abcdef")).mode & 0o777, 0o700);
+      const listed = execFileSync("ansible-inventory", ["-i", path, "--list"], {
+        encoding: "utf8",
+        env: { ...process.env, LC_ALL: "C.UTF-8" },
+      });
+      assert.ok(!listed.includes("canary") && listed.includes('"other": 3'), listed);
+      // An existing file of the same name is not overwritten.
+      put("host_vars/alias.yml", "canary: 4\n");
+      await assert.rejects(moveHostVars(context, step), /is there already/);
+      assert.equal(readFileSync(join(at, "alias.yml"), "utf8"), "canary: 4\n");
+      assert.deepEqual(
+        planInventory({ ...world, inventory: await readableInventory(path, words) }, asked).map((step) => step.do),
+        ["move-host-vars", "edit-inventory"],
+      );
+    },
+  );
 });
 
-describe("ansible-inventory is asked what an edit does", () => {
+describe("checking an edit with ansible-inventory", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const asked = async (path: string, machine: ScriptRunner = thisMachine) =>
     (await askAnsibleOn(machine, { ...world, inventory: await readableInventory(path) }, change)).ansible;
-  /** This machine with another ansible-inventory. */
+  /** Returns a runner for this machine that uses a fake ansible-inventory. */
   const withProgram = (text: string): ScriptRunner => {
     const bin = dirname(put("bin/ansible-inventory", `#!/bin/sh\n${text}\n`, 0o755));
     return {
@@ -441,7 +448,7 @@ describe("ansible-inventory is asked what an edit does", () => {
     };
   };
 
-  it("and agrees, of a file and of a folder with every form", { skip: withoutAnsible }, async () => {
+  it("confirms the edit of a file, and of a folder with every format", { skip: withoutAnsible }, async () => {
     assert.deepEqual(await asked(put("hosts", inventoryText(4))), { agrees: true });
     const texts = {
       "d/01 masters":
@@ -454,21 +461,25 @@ describe("ansible-inventory is asked what an edit does", () => {
     assert.deepEqual(readdirSync(join(folder, "d")).toSorted(), ["01 masters", "02.yml", "sub"]);
   });
 
-  it("and is not asked where there is nothing to edit", async () => {
+  it("is skipped if there is nothing to edit", async () => {
     const path = put("hosts", inventoryText(3));
     assert.equal(await asked(path), undefined);
   });
 
   const answers: [what: string, program: string, says: object][] = [
-    ["cannot read it", "exit 5", { unanswered: "it cannot read the inventory as it is (exit 5)" }],
-    ["says no JSON", "echo canary", { unanswered: "it cannot read the inventory as it is (its answer is no JSON)" }],
+    ["cannot read the inventory", "exit 5", { unanswered: "it cannot read the inventory as it is (exit 5)" }],
     [
-      "cannot read it any more",
+      "does not print JSON",
+      "echo canary",
+      { unanswered: "it cannot read the inventory as it is (its answer is no JSON)" },
+    ],
+    [
+      "cannot read the edited inventory",
       "case $* in *after*) exit 4 ;; esac; echo '{}'",
       { difference: "it could not read the inventory any more (exit 4)" },
     ],
     [
-      "still has the host",
+      "still lists the host",
       `echo '{"masters": {"hosts": ["master-3.example.com"]}}'`,
       { difference: "master-3.example.com would still be in the group masters" },
     ],
@@ -478,18 +489,18 @@ describe("ansible-inventory is asked what an edit does", () => {
       { difference: "m1 would leave the group masters" },
     ],
     [
-      "has another value",
+      "shows a changed variable",
       `case $* in *after*) v=1 ;; *) v=canary ;; esac; printf '{"_meta": {"hostvars": {"m1": {"k": "%s"}}}}' $v`,
       { difference: "m1 would have another value of k" },
     ],
   ];
   for (const [what, program, says] of answers)
-    it(`and ${what}`, async () => {
+    it(`reports if ansible-inventory ${what}`, async () => {
       const path = put("hosts", inventoryText(4));
       assert.deepEqual(await asked(path, withProgram(program)), says);
     });
 
-  it("a difference is a refusal, of Preflight too; what was not asked is a note", async () => {
+  it("a difference causes a refusal, also in Preflight, and a check that could not run causes a note", async () => {
     const inventory = await readableInventory(put("hosts", inventoryText(4)));
     const no = { ...world, inventory, ansible: { difference: "m1 would leave the group masters" } };
     assert.throws(() => planInventory(no, change), /ansible-inventory does not agree with the edit: m1 would leave/);
@@ -509,7 +520,7 @@ describe("ansible-inventory is asked what an edit does", () => {
     );
   });
 
-  describe("of a master that comes back", () => {
+  describe("for a returning master", () => {
     const stays = withLeaving(withStaying(change, { ...stayingHosts(change), ...leavingHosts(change) }), {});
     const former = (path: string, text: string) =>
       fileFromBytes(`${path}.before-101010-abcdef.orig`, Buffer.from(text));
@@ -525,7 +536,7 @@ describe("ansible-inventory is asked what an edit does", () => {
       `masters:\n  hosts:\n${lines.map((line) => `    ${line}\n`).join("")}etcd:\n  hosts:\n    master-3.example.com:\n`;
     const masters = [0, 1, 2, 3].map((n) => `master-${n}.example.com: { x: ${n} }`);
 
-    it("and agrees, of INI and of YAML", { skip: withoutAnsible }, async () => {
+    it("confirms the edit of INI and YAML files", { skip: withoutAnsible }, async () => {
       const agreed = { agrees: true, back: ["master-3.example.com"] };
       assert.deepEqual(await back(put("hosts", inventoryText(3)), inventoryText(4)), agreed);
       assert.deepEqual(await back(put("hosts.yml", yaml(masters.slice(0, 3))), yaml(masters)), agreed);
@@ -549,13 +560,13 @@ describe("ansible-inventory is asked what an edit does", () => {
       ],
     ];
     for (const [what, program, difference] of differences)
-      it(`and says that ${what}`, async () => {
+      it(`reports that ${what}`, async () => {
         const says = await back(put("hosts", inventoryText(3)), inventoryText(4), withProgram(program));
         assert.deepEqual(says, { difference, back: ["master-3.example.com"] });
       });
   });
 
-  it("where it is not installed", async () => {
+  it("handles a machine without ansible-inventory", async () => {
     const path = put("hosts", inventoryText(4));
     const bin = mkdirSync(join(folder, "none"), { recursive: true }) ?? "";
     for (const name of ["head", "base64", "rm", "mkdir", "mktemp", "timeout"])
@@ -568,8 +579,8 @@ describe("ansible-inventory is asked what an edit does", () => {
   });
 });
 
-describe("kept copies are read", () => {
-  it("the newest eight of each file, for a master that is missing", async () => {
+describe("reading kept copies", () => {
+  it("reads the newest eight copies of each file if a master is missing", async () => {
     put("01", "[masters]\n");
     put("02", "[etcd]\n");
     for (const n of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {

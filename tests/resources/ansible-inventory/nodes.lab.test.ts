@@ -1,4 +1,4 @@
-/** Ansible checks the edit that takes a node out of the inventory. */
+/** Tests Ansible's check of the edit that removes a node from the inventory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
@@ -6,11 +6,11 @@ import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/col
 import { inventoryText } from "../../support/world.ts";
 import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
 
-describe("a node that keeps its member", () => {
+describe("a node that keeps its etcd member", () => {
   const etcd = "[etcd]\nnode-0.example.com\n";
   const change = retiringNodes(retiredNode, { keepsMember: true, moveHostVars: true });
 
-  it("ansible-inventory is not asked again about the same bytes, once it has agreed", async () => {
+  it("ansible-inventory is not run again for the same content once it has confirmed the edit", async () => {
     let questions = 0;
     const machine: typeof thisMachine = {
       ...thisMachine,
@@ -24,7 +24,7 @@ describe("a node that keeps its member", () => {
     assert.deepEqual([await agrees(text.replace("[etcd]", "\n[etcd]")), questions], [true, 3]);
   });
 
-  it("and ansible-inventory agrees, unless it is told of another edit", async () => {
+  it("ansible-inventory confirms the edit, unless a different edit is expected", async () => {
     const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
     for (const seen of [worldWithInventory(inventoryText(3) + etcd), worldWithInventory(yaml, {}, "/h.yml")])
       assert.deepEqual(await askAnsibleOn(thisMachine, seen, change), { ansible: { agrees: true } });

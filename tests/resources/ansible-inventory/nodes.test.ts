@@ -1,4 +1,4 @@
-/** Nodes leave the inventory. */
+/** Tests the removal of nodes from the inventory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkInventory } from "../../../providers/checks/inventory.ts";
@@ -18,7 +18,7 @@ const textAfter = (steps: readonly Step[]): string | undefined =>
 const notesOf = (seen: World, change: Change): readonly string[] =>
   checkInventory(seen, change, mastersOf(3)).notes ?? [];
 
-it("a node leaves every group, and the holder of the CA is put first only when a master leaves too", () => {
+it("a node is removed from every group, and the CA holder is moved to the top only if a master leaves too", () => {
   const text = (inventory: string): string =>
     inventory.replace(`[masters]\n${master(0)}\n${master(1)}\n`, `[masters]\n${master(1)}\n${master(0)}\n`);
   const steps = planInventory(
@@ -35,7 +35,7 @@ it("a node leaves every group, and the holder of the CA is put first only when a
   assert.equal(textAfter(planInventory({ ...four, inventory }, retiringNodes(retiredNode, { from }))), withoutNode);
 });
 
-describe("a node that keeps its member", () => {
+describe("a node that keeps its etcd member", () => {
   const etcd = "[etcd]\nnode-0.example.com\n";
   const change = retiringNodes(retiredNode, { keepsMember: true, moveHostVars: true });
 
@@ -50,7 +50,7 @@ describe("a node that keeps its member", () => {
     assert.equal(planInventory(seen, retiringNodes(retiredNode, { moveHostVars: true }))[0]?.do, "move-host-vars");
   });
 
-  it("may stand in [etcd] of a backup that the playbooks read, and not in its [nodes]", () => {
+  it("may be listed in [etcd] of a backup file that the playbooks read, but not in its [nodes]", () => {
     const beside = (text: string) =>
       worldWithInventory(inventoryText(3) + etcd, { strays: [fileFactsOf("/h.bak", text)] });
     assert.equal(planInventory(beside(etcd), change).length, 1);
@@ -58,7 +58,7 @@ describe("a node that keeps its member", () => {
   });
 });
 
-it("a node that the inventory has under no name is told while it has its Node, or where a template may hide it", () => {
+it("a node that is not found in the inventory is reported if it has a Node, or if a template may hide it", () => {
   const told = (text: string, nodes: HostAddresses): string =>
     notesOf(worldWithInventory(text), retiringNodes(nodes)).join("\n");
   assert.equal(told(inventoryText(3), retiredNode), "");
@@ -70,7 +70,7 @@ it("a node that the inventory has under no name is told while it has its Node, o
   );
 });
 
-it("a variable that still names a node is told, however it is spelt", () => {
+it("a variable that still refers to a node is reported, in any spelling", () => {
   const values = ["NODE-0.example.com.", "//node\\-0\\.example\\.com(:|$)", "a\\n192.0.2.9:80", "192.0.2.90"];
   const isTold = (value: string): boolean =>
     notesOf(worldWithInventory(`${inventoryText(3)}[nodes:vars]\nx=${value}\n`), retiringNodes(retiredNode))
@@ -87,7 +87,7 @@ describe("many nodes", () => {
   const nodes = every25th(40);
   const hostVars = Object.keys(nodes).map((name) => `/host_vars/${name}.yml`);
 
-  it("are cut out of a range, with short titles and few notes", () => {
+  it("are removed from a host range, with short titles and few notes", () => {
     const seen = worldWithInventory(`${withoutNode}node-[0:999].example.com\n`, { hostVars });
     const steps = planInventory(seen, retiringNodes(nodes, { moveHostVars: true }));
     const ranges = Array.from({ length: 40 }, (_, n) => `node-[${n * 25 + 1}:${n * 25 + 24}].example.com\n`);
@@ -99,8 +99,8 @@ describe("many nodes", () => {
     assert.match(notes.at(-1) ?? "", /: 30 more files or folders of host_vars/);
   });
 
-  // several times what it takes; a search through the whole inventory for each node takes more by far
-  it("400 of 10,000 are planned and checked at once", () => {
+  // The limit is several times the usual duration. Searching the whole inventory for each node would far exceed it.
+  it("400 of 10,000 nodes are planned and checked quickly", () => {
     const [{ text }, change] = [largeInventory(10_000), retiringNodes(every25th(400))];
     const took = effort(2500, () => {
       const seen = worldWithInventory(text, { hostVars });

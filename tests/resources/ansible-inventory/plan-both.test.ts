@@ -1,4 +1,4 @@
-/** Removals and returns in one plan, and `[etcd]` for a master that comes back. */
+/** Tests removals and returns in the same plan, and the `[etcd]` group for a returning master. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { AnsibleAnswer, AnsibleCheck } from "../../../providers/cluster/inventory/ansible-check.ts";
@@ -69,7 +69,7 @@ describe("a node leaves while a master is missing", () => {
     return { checks, asked };
   }
 
-  it("ansible-inventory checks the removal, and then the return up to the text that is written", async () => {
+  it("ansible-inventory checks the removal first, and then the return with the final text", async () => {
     const { checks, asked } = await askedWith();
     const between = ini({ masters: two, nodes: two });
     assert.deepEqual(
@@ -82,7 +82,7 @@ describe("a node leaves while a master is missing", () => {
     assert.deepEqual(asked.ansible, { agrees: true, back: [m2], alsoOut: true });
   });
 
-  it("a difference in the removal is refused, and one in the return leaves the removal", async () => {
+  it("a difference in the removal is refused, but a difference in the return does not block the removal", async () => {
     const { asked: refused } = await askedWith({ difference: "x" });
     assert.throws(() => ansibleInventory.plan(refused, retiring), /does not agree with the edit: x/);
     const { asked } = await askedWith({ agrees: true }, { difference: "y" });
@@ -101,7 +101,7 @@ describe("a node leaves while a master is missing", () => {
   const commitsOf = (steps: readonly Step[]) =>
     steps.flatMap((step) => (step.do === "commit-inventory" ? [step.commit] : []));
 
-  it("one commit has both, also after a kill before it; a change of somebody else is not committed", () => {
+  it("one commit has both edits, even after a kill, and never includes someone else's change", () => {
     const plan = (text: string) =>
       ansibleInventory.plan(seen(inGit(file("/h", text, copy), now)), committing(retiring));
     const subject = new RegExp(`^openshift-masters: ${node} retired; ${m2} put back\n\n- /h: take .*; put .* back`);
@@ -115,7 +115,7 @@ describe("a node leaves while a master is missing", () => {
     assert.throws(() => plan(`${now}# mine\n`), /has changes that are not committed/);
   });
 
-  it("aliases in a folder need opposite orders: a file is edited twice, and every kill converges", () => {
+  it("a file is edited twice if aliases in a folder need opposite orders, and the next run finishes after any kill", () => {
     const [third, worker] = [`third ansible_host=${masterAddress(2)}\n`, "worker ansible_host=192.0.2.9\n"];
     const heads = [worker, ini({ masters: two, nodes: ["worker"] })];
     const copies = [third + worker, ini({ masters: [...two, "third"], nodes: ["worker"] })];
@@ -143,7 +143,7 @@ describe("a node leaves while a master is missing", () => {
   });
 });
 
-describe("[etcd] and a master that comes back", () => {
+describe("a returning master and the [etcd] group", () => {
   const returning = (...roles: readonly Role[]): Change =>
     withReturning(
       withStaying(
@@ -170,32 +170,32 @@ describe("[etcd] and a master that comes back", () => {
     const noMember = form({ masters: three, etcd: two });
     const whole = form({ masters: three, etcd: [m0, m2, m1] });
 
-    it(`${path}: without a member it is left out`, () => {
+    it(`${path}: a master without an etcd member is not added to [etcd]`, () => {
       for (const change of [withoutMember, declaredWithout])
         assertWrites(seen(file(path, retired, whole)), change, noMember);
     });
 
-    it(`${path}: with a member it gets its line from an older copy`, () => {
+    it(`${path}: a master with an etcd member gets its line from an older copy`, () => {
       for (const change of [withMember, atRest])
         assertWrites(seen(file(path, retired, noMember, whole)), change, whole);
       assertWrites(seen(file(path, noMember, retired, noMember, whole)), withMember, whole);
     });
   }
 
-  it("no copy has the line: an INI file gets a new one", () => {
+  it("an INI file gets a new line if no copy has one", () => {
     const state = seen(file("/h", ini({ masters: two, etcd: two }).trimEnd(), ini({ masters: three, etcd: two })));
     assertWrites(state, withMember, ini({ masters: three, etcd: three }));
     assert.match(ansibleInventory.plan(state, withMember)[0]?.title ?? "", /; add master-2\S+ to \[etcd\]$/);
   });
 
-  it("no copy has the line: a YAML file gets the other lines, and the plan reports the rest", () => {
+  it("if no copy has the line, a YAML file gets the other lines, and the plan reports the missing one", () => {
     const noMember = yaml({ masters: three, etcd: two });
     const state = seen(file("/h.yml", yaml({ masters: two, etcd: two }), noMember));
     assertWrites(state, withMember, noMember);
     assert.match(ansibleInventory.notes(state, withMember).join(), /^master-2\S+ works and is not in \[etcd\]/);
   });
 
-  it("it counts as missing only with a member", () => {
+  it("a master counts as missing from [etcd] only if it has an etcd member", () => {
     const inventory = { texts: new InventoryTexts([file("/h", ini({ masters: three, etcd: two }))]) };
     assert.deepEqual([missingMasters(inventory, withMember), missingMasters(inventory, withoutMember)], [[m2], []]);
   });
@@ -214,7 +214,7 @@ describe("[etcd] and a master that comes back", () => {
       /only its former line in \[etcd\] sets ansible_user/,
     ],
   ] as const)
-    it(`without a member it is reported where ${what}`, () => {
+    it(`a master without an etcd member is reported if ${what}`, () => {
       const state = seen(file("/h", now, copy));
       assert.deepEqual(ansibleInventory.plan(state, withoutMember), []);
       assert.match(ansibleInventory.notes(state, withoutMember).join(), note);

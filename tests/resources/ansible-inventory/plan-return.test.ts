@@ -1,4 +1,4 @@
-/** A declared master that works and is missing in the inventory comes back, with its variables and where it was. */
+/** Tests that a declared, working master is restored in the inventory, with its variables and at its old position. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
@@ -31,8 +31,8 @@ const seen = (text: string, former: readonly string[]): World => ({
 const texts = (steps: readonly Step[]) =>
   steps.map((step) => (step.do === "edit-inventory" ? [step.edit.before.path, step.edit.after] : [step.do]));
 
-describe("a master that works and is missing", () => {
-  it("comes back where it was, and is then there", () => {
+describe("a working master that is missing from the inventory", () => {
+  it("is restored at its old position, after which nothing more is planned", () => {
     const state = seen(without1, [before]);
     const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", before]]);
@@ -43,7 +43,7 @@ describe("a master that works and is missing", () => {
     assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
   });
 
-  it("comes back from the newest copy that has it, into each file of a folder, variables included", () => {
+  it("is restored with its variables in each file of a folder, from the newest copy that lists it", () => {
     const files = [
       {
         ...fileFactsOf("/srv/hosts", `[masters]\n${m(0)}\n${m(2)}\n`),
@@ -60,7 +60,7 @@ describe("a master that works and is missing", () => {
       ["/srv/inv/b", `[etcd]\n${m(0)}\n${m(1)} y=2\n${m(2)}\n`],
       ["/srv/hosts", `[masters]\n${m(0)}\n${m(1)} x=1\n${m(2)}\n`],
     ]);
-    // killed between the two
+    // The run is killed between the two edits.
     assert.deepEqual(
       texts(ansibleInventory.plan(steps.slice(0, 1).reduce(worldAfter, state), change)),
       texts(steps.slice(1)),
@@ -68,17 +68,17 @@ describe("a master that works and is missing", () => {
     assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
   });
 
-  it("two come back by one edit", () => {
+  it("is restored in the same edit as a second missing master", () => {
     const both = `[masters]\n${m(0)} a=0\n${m(1)}\n${m(2)}\n`;
     const state = seen(`[masters]\n${m(2)}\n`, [both]);
     const steps = planInventoryReturn(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", both]]);
     assert.match(steps[0]?.title ?? "", /put master-0\.example\.com, master-1\.example\.com back, which work and are/);
-    // the lifecycle asks for nothing to be left undone
+    // The lifecycle requires an empty plan after the steps have run.
     assert.deepEqual(planInventoryReturn(steps.reduce(worldAfter, state), change), []);
   });
 
-  it("one comes back although another cannot", () => {
+  it("is restored even if another master cannot be", () => {
     const state = seen(`[masters]\n${m(2)}\n`, [`[masters]\n${m(1)} k=v\n${m(2)}\n`]);
     assert.deepEqual(texts(planInventoryReturn(state, change)), [["/srv/hosts", `[masters]\n${m(1)} k=v\n${m(2)}\n`]]);
     assert.match(ansibleInventory.notes(state, change).join(), /^master-0\.example\.com works .* no kept copy has it/);
@@ -93,7 +93,7 @@ describe("a master that works and is missing", () => {
   });
   const [m0, m1, m2] = [`${m(0)}:`, `${m(1)}: { x: "a b" } # c`, `${m(2)}:`];
 
-  it("comes back into a YAML inventory too", () => {
+  it("is restored in a YAML inventory", () => {
     const state = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
     const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [["/srv/h.yml", yaml([m0, m1, m2])]]);
@@ -101,7 +101,7 @@ describe("a master that works and is missing", () => {
     assert.deepEqual(ansibleInventory.notes(state, change), []);
   });
 
-  it("comes back where only the files together tell its groups and its name", () => {
+  it("is restored even if its groups and its name are spread over several files", () => {
     const etcd = (names: readonly string[]) =>
       `etcd:\n  hosts:\n${names.map((name) => `    ${name}: # ${name}\n`).join("")}`;
     const hosts = (more: string) => `[all:children]\netcd\n[masters]\n${m(0)}\n${more}${m(2)}\n`;
@@ -132,7 +132,7 @@ describe("a master that works and is missing", () => {
     assert.deepEqual(ansibleInventory.notes(state, change), []);
   });
 
-  it("unless Ansible does not agree", () => {
+  it("is not restored if Ansible disagrees with the edit", () => {
     const state = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
     const no = { difference: "m9 would leave the group masters", back: [m(1)] };
     assert.deepEqual(ansibleInventory.plan({ ...state, ansible: no }, change), []);
@@ -140,11 +140,11 @@ describe("a master that works and is missing", () => {
       ansibleInventory.notes({ ...state, ansible: no }, change).join(),
       /^master-1.* does not agree .* m9 would/,
     );
-    // what it says of a removal is not about that
+    // A difference that Ansible reports for a removal does not affect the return.
     assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
   });
 
-  it("comes back by the same edit that takes a leaving host out", () => {
+  it("is restored by the same edit that removes a leaving host", () => {
     const state = seen(`${without1}[lb]\n${m(3)}\n`, [before]);
     const steps = ansibleInventory.plan(state, removing);
     assert.deepEqual(texts(steps), [["/srv/hosts", `${before}[lb]\n`]]);
@@ -157,27 +157,31 @@ describe("a master that works and is missing", () => {
     ["one that is there", seen(before, [before]), undefined],
     ["one that cannot be reached", unreachable(gone, m(1)), undefined],
     [
-      "one whose API is not ready",
+      "a master whose API is not ready",
       withMaster(gone, m(1), { readiness: { ready: false, asked: "", seen: "" } }),
       undefined,
     ],
-    ["one whose etcd cannot be asked", withMaster(gone, m(1), { etcd: undefined }), undefined],
-    ["one that no copy has", seen(without1, [without1]), /works and is not in \[masters\] .*, and no kept copy has it/],
+    ["a master whose etcd cannot be queried", withMaster(gone, m(1), { etcd: undefined }), undefined],
     [
-      "one whose section is gone",
+      "a master that no copy lists",
+      seen(without1, [without1]),
+      /works and is not in \[masters\] .*, and no kept copy has it/,
+    ],
+    [
+      "a master whose section is gone",
       seen(`[masters]\n${m(0)}\n${m(2)}\n`, [before]),
       /\[etcd\] is no longer in the inventory/,
     ],
     [
-      "one of a YAML inventory that has become another",
+      "a master in a YAML inventory that was reindented",
       inYaml(yaml([m0, m2]).replaceAll("  ", "   "), yaml([m0, m1, m2])),
       /is now indented otherwise, so .*; put it back by hand, where the former file has it: masters \(line 4\)$/,
     ],
-    ["one of an inventory that is not understood", seen("[masters\n", [before]), undefined],
-    ["one of an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],
+    ["a master in an inventory that cannot be parsed", seen("[masters\n", [before]), undefined],
+    ["a master in an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],
   ];
   for (const [what, state, expected] of none)
-    it(`not ${what}`, () => {
+    it(`does not restore ${what}`, () => {
       assert.deepEqual(ansibleInventory.plan(state, change), []);
       const notes = ansibleInventory.notes(state, change);
       assert.equal(notes.length, expected === undefined ? 0 : 1, notes.join());

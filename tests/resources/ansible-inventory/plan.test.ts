@@ -13,7 +13,7 @@ import { onlyStep } from "../plan-helpers.ts";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the inventory: once they have left, nothing is edited, and nobody has to be able to read it", () => {
+  it("needs a readable inventory only while a host is leaving", () => {
     const since: Change = withRetired(withLeaving(change, {}), addressesOf(leavingHosts(change)));
     assert.deepEqual(planInventory(world, since), []);
     assert.deepEqual(planInventory({ ...world, inventory: { unreachable: "no such file" } }, since), []);
@@ -23,13 +23,13 @@ describe("retiring one of four masters", () => {
     );
   });
 
-  it("the inventory of this machine", () => {
+  it("edits an inventory on this machine", () => {
     const step = onlyStep(planInventory(world, change));
     assert.ok(step.do === "edit-inventory");
     assert.deepEqual([step.host, step.local], ["this machine", true]);
     assert.equal(step.edit.after, inventoryText(3));
   });
-  it("an inventory on another host, in YAML", () => {
+  it("edits a YAML inventory on another host", () => {
     const yaml =
       "all:\n  children:\n    masters:\n      hosts:\n        master-0.example.com:\n        master-3.example.com:\n";
     const inventory = {
@@ -46,6 +46,6 @@ describe("retiring one of four masters", () => {
     assert.equal(step.edit.after, yaml.replace("        master-3.example.com:\n", ""));
   });
 
-  it("nothing of the leaving host in the inventory", () =>
+  it("plans nothing if the inventory no longer lists the leaving host", () =>
     assert.deepEqual(planInventory({ ...world, inventory: inventoryOfFile("/h", inventoryText(3)) }, change), []));
 });

@@ -1,7 +1,4 @@
-/**
- * A folder of inventories on an administrator's host, over a real sshd: found, edited, asked of Ansible, moved aside
- * and put back there, and nothing of it here.
- */
+/** Tests an inventory folder on a remote host through a real sshd. Every operation must happen on that host. */
 import assert from "node:assert/strict";
 import {
   chmodSync,
@@ -47,7 +44,7 @@ const admin = { name: "admin.example.com", address: "127.0.0.1" };
 let sshd: Sshd;
 let connections: Connections;
 let host: RemoteHost;
-/** What the configuration names: a link to the folder, with an awkward name. */
+/** The configured path: a symbolic link to the folder, with special characters in its name. */
 let path: string;
 let folder: string;
 before(async () => {
@@ -89,7 +86,7 @@ beforeEach(() => {
 });
 
 const { world, change: removing } = removalPlanOf(4, [3]);
-/** Of `change`, with this inventory. */
+/** Returns the Change with the remote inventory in its settings. */
 const changeThere = (change: Change, over: object = {}): Change => ({
   ...change,
   settings: {
@@ -99,7 +96,7 @@ const changeThere = (change: Change, over: object = {}): Change => ({
   },
 });
 
-/** As the session looks. */
+/** Collects the facts in the same way as a session. */
 async function seen(change: Change): Promise<InventoryFacts> {
   const words = hostPatterns("master-3.example.com", "192.168.55.21").whole;
   const asked = { what: "reading the inventory", deadline: 60, limit: 2 ** 26 };
@@ -121,8 +118,8 @@ async function applyThere(steps: readonly Step[], change: Change, run: string): 
 const kindsAndHosts = (steps: readonly Step[]) => steps.map((step) => [step.do, step.host]);
 const testRunName = (n: number): string => `10101${n}-abcdef`;
 
-describe("a folder of inventories on another host", () => {
-  it("is read there, through its link, with what lies beside it and without values", async () => {
+describe("an inventory folder on another host", () => {
+  it("is read on that host through its link, with the neighbouring files but without variable values", async () => {
     const facts = await seen(changeThere(removing));
     assert.deepEqual(
       inventoryFiles(facts).map((file) => [file.path, file.real]),
@@ -139,14 +136,14 @@ describe("a folder of inventories on another host", () => {
       notes.join("\n"),
       /^admin\.example\.com: .*group_vars\/OSEv3\.yml names a host that leaves \(line 2\)/m,
     );
-    // git is asked on this machine only
+    // The git status is only collected for a local inventory.
     assert.deepEqual(
       await collectGitStatus({ ...world, inventory: facts }, changeThere(removing), sshDriver.probes),
       {},
     );
   });
 
-  it("each file is edited, with its owner and mode; copies are bounded; the link stays; twice is once", async () => {
+  it("edits preserve owner, mode and link, limit the number of copies, and are safe to repeat", async () => {
     const change = changeThere(removing);
     const before = statSync(join(folder, "01-masters"));
     for (let n = 0; n < 4; n += 1) {
@@ -187,7 +184,7 @@ describe("a folder of inventories on another host", () => {
     assert.equal(get("01-masters"), `${mastersIni(4)}# mine\n`);
   });
 
-  it("variables of the host are moved aside there", async () => {
+  it("the leaving host's variables are moved aside on that host", async () => {
     const change = changeThere(removing, { moveHostVars: true });
     const steps = await planThere(change);
     assert.deepEqual(kindsAndHosts(steps)[0], ["move-host-vars", admin.name]);
@@ -199,7 +196,7 @@ describe("a folder of inventories on another host", () => {
     assert.ok(existsSync(join(folder, "group_vars/OSEv3.yml")));
   });
 
-  it("Ansible is asked there, of a removal and of a return", { skip: withoutAnsible }, async () => {
+  it("Ansible runs on that host to check a removal and a return", { skip: withoutAnsible }, async () => {
     const change = changeThere(removing);
     assert.deepEqual((await askAnsibleOn(host, await worldOf(change), change)).ansible, { agrees: true });
     await applyThere(await planThere(change), change, testRunName(1));
@@ -210,7 +207,7 @@ describe("a folder of inventories on another host", () => {
     });
   });
 
-  it("a lost master comes back into every file, each byte of them, from the copies there", async () => {
+  it("a missing master is restored byte for byte in every file, from the copies on that host", async () => {
     const change = changeThere(removing);
     await applyThere(await planThere(change), change, testRunName(1));
     const stays: Change = withLeaving(withStaying(change, asMasters(mastersOf(4))), {});

@@ -1,4 +1,4 @@
-/** Addresses and log-ins in `host_vars` and `group_vars`, with real files, with Ansible and without it. */
+/** Tests addresses and logins in real `host_vars` and `group_vars` files, with and without Ansible. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync } from "node:fs";
@@ -46,7 +46,7 @@ function adoptionWith(inventory: InventoryFacts) {
   return preflightTexts({ ...world, inventory }, change, undefined);
 }
 
-it("masters whose addresses stand only in host_vars are adopted, and nobody is called undeclared", async () => {
+it("masters whose addresses are only in host_vars are adopted, and none is reported as undeclared", async () => {
   putInHome(aliased);
   for (const inventory of [await fromFiles(), await withAnsible()]) {
     const { refusals, notes } = adoptionWith(inventory);
@@ -54,7 +54,7 @@ it("masters whose addresses stand only in host_vars are adopted, and nobody is c
   }
 });
 
-it("the same file wins as for Ansible, beside a file and in a folder", needsAnsible, async () => {
+it("variable files have the same precedence as in Ansible, next to a file and in a folder", needsAnsible, async () => {
   const winners = {
     a: "group_vars/all",
     b: "group_vars/child.yaml",
@@ -84,7 +84,7 @@ it("the same file wins as for Ansible, beside a file and in a folder", needsAnsi
   }
 });
 
-it("values are the same as for Ansible, however the file is saved", needsAnsible, async () => {
+it("values are read as Ansible reads them, however the file is saved", needsAnsible, async () => {
   const text = `\ufeff---\nx: &x { ansible_port: 2222 }\n<<: *x\nansible_user: first\nansible_user: !unsafe 'ops' # last
 ansible_become: yes\nansible_host:\nansible_ssh_common_args: >\n  -o ProxyCommand="ssh\n  -W %h:%p j@b"
 ansible_private_key_file: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3031\n`;
@@ -102,27 +102,37 @@ ansible_private_key_file: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3031\n`;
   assert.match(adoptionWith(own).notes.join("\n"), /group_vars\/all\.yml sets a variable a second time in line 5/);
 });
 
-it("Ansible opens a vault, and logs nothing; without its password the file is named", needsAnsible, async () => {
-  putInHome({ ...aliased, password: "secret\n" });
-  const words = ["encrypt", "--vault-password-file", "password", "host_vars/ocp-m3.yml"];
-  execFileSync("ansible-vault", words, { stdio: "ignore", env: { ...process.env, LC_ALL: "C.UTF-8" } });
-  const locked = await withAnsible();
-  const { refusals, notes } = adoptionWith(locked);
-  assert.match(refusals.join("\n"), /^master-3\S+ is declared and not in .*ocp-m3\.yml \(encrypted by ansible-vault\)/);
-  assert.match(notes.join("\n"), /ocp-m3 .* may be master-3\.example\.com/);
-  assert.doesNotMatch(notes.join("\n"), /host-gone/);
-  const { world, change } = removalPlanOf(4, [3]);
-  const leaving = preflightTexts({ ...world, inventory: locked }, change, mastersOf(4));
-  assert.match(leaving.notes.join("\n"), /has master-3\S+ by no name or address, and the variables in \S+ocp-m3\.yml/);
-  putInHome({ password: '#!/bin/sh\necho "$VAULT_WORD"\n' });
-  chmodSync("password", 0o700);
-  process.env["VAULT_WORD"] = "secret";
-  putInHome({ "ansible.cfg": "[defaults]\nvault_password_file = password\nlog_path = ansible.log\n" });
-  assert.deepEqual(adoptionWith(await withAnsible()).refusals, []);
-  assert.ok(!existsSync("ansible.log"));
-});
+it(
+  "Ansible opens a vault without logging it, and the file is reported if the password is missing",
+  needsAnsible,
+  async () => {
+    putInHome({ ...aliased, password: "secret\n" });
+    const words = ["encrypt", "--vault-password-file", "password", "host_vars/ocp-m3.yml"];
+    execFileSync("ansible-vault", words, { stdio: "ignore", env: { ...process.env, LC_ALL: "C.UTF-8" } });
+    const locked = await withAnsible();
+    const { refusals, notes } = adoptionWith(locked);
+    assert.match(
+      refusals.join("\n"),
+      /^master-3\S+ is declared and not in .*ocp-m3\.yml \(encrypted by ansible-vault\)/,
+    );
+    assert.match(notes.join("\n"), /ocp-m3 .* may be master-3\.example\.com/);
+    assert.doesNotMatch(notes.join("\n"), /host-gone/);
+    const { world, change } = removalPlanOf(4, [3]);
+    const leaving = preflightTexts({ ...world, inventory: locked }, change, mastersOf(4));
+    assert.match(
+      leaving.notes.join("\n"),
+      /has master-3\S+ by no name or address, and the variables in \S+ocp-m3\.yml/,
+    );
+    putInHome({ password: '#!/bin/sh\necho "$VAULT_WORD"\n' });
+    chmodSync("password", 0o700);
+    process.env["VAULT_WORD"] = "secret";
+    putInHome({ "ansible.cfg": "[defaults]\nvault_password_file = password\nlog_path = ansible.log\n" });
+    assert.deepEqual(adoptionWith(await withAnsible()).refusals, []);
+    assert.ok(!existsSync("ansible.log"));
+  },
+);
 
-it("Ansible runs no script of the inventory, and is asked again only after a change", needsAnsible, async () => {
+it("Ansible runs no inventory script, and is queried again only after a change", needsAnsible, async () => {
   putInHome({
     "d/hosts": "[masters]\nm\n",
     "d/host_vars/m": "ansible_host: a",
@@ -136,7 +146,7 @@ it("Ansible runs no script of the inventory, and is asked again only after a cha
   assert.equal(hostsIn(await withAnsible("d", first))[0]?.reached, "b");
 });
 
-it("a file that cannot be read is named with its cause, never quoted, and the others count", async () => {
+it("an unreadable file is reported with the cause but never quoted, and the other files are still used", async () => {
   putInHome({
     ...aliased,
     "group_vars/a": "# as in INI\nansible_password=canary\n",
@@ -161,7 +171,7 @@ for (const [where, files, order] of [
     ["move-host-vars", "edit-inventory"],
   ],
 ] as const)
-  it(`an alias with its address in its ${where} leaves whole, though each run does only one step`, async () => {
+  it(`an alias with its address in its ${where} is removed completely, even if each run does only one step`, async () => {
     putInHome(files);
     const { world, change: plain } = removalPlanOf(4, [3]);
     const inventory = { ...plain.settings.inventory, moveHostVars: true };
@@ -180,13 +190,13 @@ for (const [where, files, order] of [
     assert.ok(existsSync("host_vars/retired-101010-abcdef/ocp-m3.yml"));
   });
 
-it("a template in group_vars does not hide the ansible_ssh_host of a line", async () => {
+it("a template in group_vars does not override the ansible_ssh_host on a host's line", async () => {
   const hosts = aliasLines(4).replace(/m(\d)/g, (name, n) => `${name} ansible_ssh_host=${masterAddress(Number(n))}`);
   putInHome({ hosts, "group_vars/all": 'ansible_host: "{{ inventory_hostname }}.example.com"' });
   assert.deepEqual(adoptionWith(await withAnsible()).refusals, []);
 });
 
-it("an address that group_vars give to several hosts takes none of them out", async () => {
+it("an address that group_vars assign to several hosts does not cause any of them to be removed", async () => {
   putInHome({ hosts: aliasLines(4), "group_vars/all": `ansible_host: ${masterAddress(3)}` });
   const { world, change } = removalPlanOf(4, [3]);
   for (const inventory of [await fromFiles(), await withAnsible()])

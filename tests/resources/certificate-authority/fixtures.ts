@@ -1,7 +1,4 @@
-/**
- * Certificate authorities of the real kind in throw-away folders: as the lab lays them down, and as openshift-ansible
- * does.
- */
+/** Creates real CAs in temporary folders, in the lab's layout and in openshift-ansible's layout. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -44,9 +41,7 @@ distinguished_name = dn
 [ dn ]
 `;
 
-/**
- * openshift-ansible's: the distribution's file, and behind it its own sections with whole paths. No newline at the end.
- */
+/** openshift-ansible's openssl.cnf: the distribution's file, then its own sections. It has no final newline. */
 export const ansibleConfiguration = `HOME			= .
 RANDFILE		= $ENV::HOME/.rnd
 [ ca ]
@@ -99,7 +94,7 @@ extendedKeyUsage       = clientAuth
 keyUsage               = digitalSignature,keyEncipherment
 subjectKeyIdentifier   = hash`;
 
-/** A key and the certificate of a CA. */
+/** Creates the key and the certificate of a CA. */
 export function authorityIn(folder: string, subject: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const [key, certificate] = [join(folder, "ca.key"), join(folder, "ca.crt")];
@@ -120,10 +115,7 @@ export function authorityIn(folder: string, subject: string): void {
   );
 }
 
-/**
- * `ca` and `generated_certs` in a folder, `ca` copied from where `authorityIn` made it; ca.crt is hard-linked as
- * openshift-ansible does.
- */
+/** Creates `ca` (copied from `made`) and `generated_certs`. Like openshift-ansible, it hard-links ca.crt. */
 export function etcdTree(folder: string, made: string, serial: string, configuration: string | undefined): void {
   const ca = join(folder, "ca");
   for (const name of ["certs", "crl", "fragments"]) mkdirSync(join(ca, name), { recursive: true, mode: 0o700 });
@@ -146,7 +138,7 @@ export function etcdTree(folder: string, made: string, serial: string, configura
   );
 }
 
-/** The digest as the host tells it. */
+/** Computes the digest in the same way as a host. */
 export const treeDigest = (folder: string): string =>
   execFileSync("sh", ["-c", `${digestShell}\n${sh`tree ${folder}`}`], {
     env: { ...process.env, LC_ALL: "C" },
@@ -154,7 +146,7 @@ export const treeDigest = (folder: string): string =>
   }).trim();
 export const fileDigest = (path: string): string => createHash("sha256").update(readFileSync(path)).digest("hex");
 
-/** Everything below a folder: kind, mode, owner and content by name. */
+/** Lists the type, mode, owner and content of everything below a folder, by name. */
 export function inventoryOf(folder: string): Record<string, string> {
   const names = readdirSync(folder, { recursive: true, encoding: "latin1" }).toSorted();
   return Object.fromEntries(

@@ -33,7 +33,7 @@ const [serial, etcdSerialPath, slip] = [
   "/etc/origin/master/etc/etcd/ca/serial",
 ] as const;
 const fourth = removalPlanOf(4, [0]);
-/** `authority serial source>target` of each step: sources are numbers of masters, or the day of an archive. */
+/** Formats each step as `authority serial source>target`. A source is a master's number or an archive's day. */
 const stepsInBrief = (world: World, change: Change): string[] =>
   planAuthority(world, change).map((step) => {
     assert.ok(step.do === "hand-over");
@@ -44,7 +44,7 @@ const sourceOf = ({ from }: HandOverOrder): string => {
   return "host" in from ? numberIn(from.host) : from.archive.takenAt.slice(0, 10);
 };
 const numberIn = (host: string): string => /\d/.exec(host)?.[0] ?? "";
-/** Who holds what, by number: `{ 0: ["serial 1F", "etcd 0A"] }`; all others nothing. */
+/** Sets the CAs that each master holds, by the master's number. Masters that are not listed hold none. */
 function holding(world: World, held: Readonly<Record<number, MasterFacts["authority"]>>): World {
   return Object.keys(world.hosts).reduce(
     (state, name) =>
@@ -63,21 +63,21 @@ const withArchives = (world: World, n: number, ...archives: ArchivedCa[]): World
   ...world,
   archives: { ...world.archives, [master(n)]: archives },
 });
-/** The [etcd] group in another order. */
+/** Reorders the [etcd] group. */
 const etcdGroup = (numbers: readonly number[]) => (text: string) =>
   swap(text, "[etcd]\nmaster-[0:3].example.com\n", `[etcd]\n${numbers.map((n) => `${master(n)}\n`).join("")}`);
 
 describe("the first master leaves", () => {
   const { world, change } = fourth;
   const steps = planAuthority(world, change);
-  it("the serial goes to all that stay, the successor first; etcd's CA to the successor", () =>
+  it("the serial goes to all remaining masters, the successor first, and etcd's CA goes to the successor", () =>
     assert.deepEqual(stepsInBrief(world, change), [
       "openshift 1F 0>1",
       "openshift 1F 0>2",
       "openshift 1F 0>3",
       "etcd 0A 0>1",
     ]));
-  it("the titles say what, which serial, from where; the commands where to", () => {
+  it("the titles show the CA, its serial and its source, and the commands show the destination", () => {
     const [first, last] = [steps[0], steps[3]];
     assert.equal(
       first?.title,
@@ -89,7 +89,7 @@ describe("the first master leaves", () => {
     );
     assert.match(last.commands?.join("\n") ?? "", /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca$/);
   });
-  it("what is copied is told by its digest", () => {
+  it("each step identifies the copied files by their digest", () => {
     const last = steps[3];
     assert.ok(last?.do === "hand-over");
     assert.deepEqual(
@@ -97,23 +97,23 @@ describe("the first master leaves", () => {
       [etcdSerialPath, sha256OfText("the tree of 0A"), { host: master(0) }],
     );
   });
-  it("then nothing is left to do, and the successor holds both", () => {
+  it("after the steps, the plan is empty and the successor holds both CAs", () => {
     const done = settled(world, change);
     assert.deepEqual(stepsInBrief(done, change), []);
     assert.deepEqual([keeperOf(done, change, "openshift"), keeperOf(done, change, "etcd")], [master(1), master(1)]);
   });
-  it("whatever was done before a kill, the next run does the rest", () => {
+  it("after a kill at any step, the next run does the remaining steps", () => {
     for (const n of steps.keys()) {
       const killed = steps.slice(0, n).reduce(worldAfter, world);
       assert.equal(stepsInBrief(killed, change).length, steps.length - n);
       assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
     }
   });
-  it("another leaves: nothing is to be done", () => {
+  it("nothing is planned if a different master leaves", () => {
     const { world: state, change: last } = removalPlanOf(4, [3]);
     assert.deepEqual(stepsInBrief(state, last), []);
   });
-  it("the first two leave: the third is the successor", () => {
+  it("the third master is the successor if the first two leave", () => {
     const { world: state, change: two } = removalPlanOf(5, [0, 1]);
     assert.deepEqual(stepsInBrief(state, two), [
       "openshift 1F 0>2",
@@ -124,7 +124,7 @@ describe("the first master leaves", () => {
   });
 });
 
-describe("who holds it, and who is to have it", () => {
+describe("choosing the source and the target of a hand-over", () => {
   const { world, change } = fourth;
   const cases: [what: string, held: Record<number, MasterFacts["authority"]>, steps: string[]][] = [
     ["nobody", {}, []],
@@ -215,20 +215,20 @@ describe("who holds it, and who is to have it", () => {
       assert.deepEqual(stepsInBrief(settled(state, change), change), []);
     });
 
-  it("the place of the copy is told, whichever it is", () => {
+  it("the step has the path of the copy that is used as the source", () => {
     const step = planAuthority(holding(world, { 0: [authorityFactsAt(slip, "0A")] }), change)[0];
     assert.ok(step?.do === "hand-over");
     assert.equal(step.place, slip);
     assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\);/);
   });
-  it("what it takes the place of is told", () => {
+  it("the step reports the serial that it replaces", () => {
     const state = holding(world, {
       0: [authorityFactsAt(etcdSerialPath, "0A")],
       1: [authorityFactsAt(etcdSerialPath, "09")],
     });
     assert.match(planAuthority(state, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
   });
-  it("a holder in the middle leaves; of equal serials the first of the inventory gives it on", () => {
+  it("if a holder in the middle leaves and serials are equal, the first host in the inventory is the source", () => {
     const middle = removalPlanOf(4, [2]);
     const state = holding(middle.world, {
       2: [authorityFactsAt(etcdSerialPath, "0A"), authorityFactsAt(serial, "1F")],
@@ -247,7 +247,7 @@ describe("who holds it, and who is to have it", () => {
     ]);
     assert.deepEqual(stepsInBrief(settled(state, middle.change), middle.change), []);
   });
-  it("a copy on the last that leaves, with another tree, harms the first's nothing", () => {
+  it("a different copy on a leaving last master does not replace the first master's CA", () => {
     const last = removalPlanOf(4, [3]);
     const state = holding(last.world, {
       0: [authorityFactsAt(etcdSerialPath, "0A")],
@@ -255,7 +255,7 @@ describe("who holds it, and who is to have it", () => {
     });
     assert.deepEqual(stepsInBrief(state, last.change), []);
   });
-  it("a holder that stays and is not the first of the inventory stays it, when another leaves", () => {
+  it("a remaining holder that is not first in the inventory keeps the CA when another master leaves", () => {
     const last = removalPlanOf(4, [3]);
     assert.deepEqual(
       stepsInBrief(holding(last.world, { 1: [authorityFactsAt(etcdSerialPath, "0A")] }), last.change),
@@ -263,13 +263,13 @@ describe("who holds it, and who is to have it", () => {
     );
   });
 
-  describe("the order is the inventory's", () => {
-    it("of [etcd]: another first, another successor", () => {
+  describe("the inventory's order decides the successor", () => {
+    it("a different first host in [etcd] gives a different successor", () => {
       const state = withInventory(world, etcdGroup([0, 3, 2, 1]));
       assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>3");
       assert.deepEqual(stepsInBrief(state, change).slice(0, 3), stepsInBrief(world, change).slice(0, 3));
     });
-    it("of equal holders the first in the inventory", () => {
+    it("the first host in the inventory is chosen among equal holders", () => {
       const state = withInventory(world, etcdGroup([3, 2, 1, 0]));
       const alike = holding(state, {
         0: [authorityFactsAt(etcdSerialPath, "0A")],
@@ -285,7 +285,7 @@ describe("who holds it, and who is to have it", () => {
         master(0),
       );
     });
-    it("aliases by ansible_host", () => {
+    it("aliases are matched by ansible_host", () => {
       const state = withInventory(world, (text) =>
         swap(
           text,
@@ -300,7 +300,7 @@ describe("who holds it, and who is to have it", () => {
       ["is not understood", inventoryOfFile("/h", "[etcd\n")],
       ["lists nobody", inventoryOfFile("/h", "[lb]\nlb-0.example.com\n")],
     ] as const)
-      it(`as declared when the inventory ${what}`, () =>
+      it(`the declared order is used if the inventory ${what}`, () =>
         assert.deepEqual(stepsInBrief({ ...world, inventory }, change), stepsInBrief(world, change)));
   });
 });
@@ -312,7 +312,7 @@ describe("the holder is gone", () => {
   const all = [authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A")];
   const days = ["2026-11-22T10:00:00.000Z", "2026-11-21T10:00:00.000Z"] as const;
 
-  it("from the newest archive, its age and hash told", () => {
+  it("takes the CAs from the newest archive, and shows its date and hash", () => {
     const state = withArchives(gone, 0, archivedAuthorityOf(all, days[0]), archivedAuthorityOf(all, days[1]));
     const steps = planAuthority(state, change);
     assert.deepEqual(
@@ -326,7 +326,7 @@ describe("the holder is gone", () => {
       ),
     );
   });
-  it("killed in between, the next run does the rest; then nothing is left", () => {
+  it("the next run finishes after a kill, and the plan is then empty", () => {
     const state = withArchives(gone, 0, archivedAuthorityOf(all));
     const steps = planAuthority(state, change);
     for (const n of steps.keys()) {
@@ -335,7 +335,7 @@ describe("the holder is gone", () => {
       assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
     }
   });
-  it("the newest that has it, for each of the two", () =>
+  it("takes each of the two CAs from the newest archive that contains it", () =>
     assert.deepEqual(
       stepsInBrief(
         withArchives(
@@ -348,7 +348,7 @@ describe("the holder is gone", () => {
       ),
       [1, 2, 3].map((n) => `openshift 1F 2026-11-21>${n}`).concat("etcd 0A 2026-11-22>1"),
     ));
-  it("a survivor's newer serial goes first, an older one does not", () => {
+  it("prefers a remaining master's serial only if it is newer", () => {
     const state = withArchives(gone, 0, archivedAuthorityOf(all));
     const newer = withMaster(state, master(1), {
       authority: [authorityFactsAt(etcdSerialPath, "0B"), authorityFactsAt(serial, "20")],
@@ -361,7 +361,7 @@ describe("the holder is gone", () => {
       "etcd 0A 2026-11-20>1",
     );
   });
-  it("an archive of another authority than the survivors' counts for nothing", () => {
+  it("ignores an archive whose CA differs from that of the remaining masters", () => {
     const foreign = archivedAuthorityOf([
       authorityFactsAt(etcdSerialPath, "FF", { certificate: [sha256OfText("foreign")] }),
     ]);
@@ -370,32 +370,33 @@ describe("the holder is gone", () => {
     });
     assert.deepEqual(stepsInBrief(state, change), []);
   });
-  it("encrypted without an identity: none; with one: taken", () => {
+  it("uses an encrypted archive only if an identity is configured", () => {
     const archive = { ...archivedAuthorityOf(all), stored: { sha256: sha256OfText("age"), bytes: 1 } };
     const state = withArchives(gone, 0, archive);
     assert.deepEqual(stepsInBrief(state, change), []);
     const backup = { ...change.settings.backup, identity: "~/age.key" };
     assert.equal(stepsInBrief(state, { ...change, settings: { ...change.settings, backup } }).length, 4);
   });
-  it("archives of a host that answers count for nothing", () => {
+  it("ignores the archives of a reachable host", () => {
     const newer = archivedAuthorityOf(all.map((authority) => ({ ...authority, serial: "FFFF" })));
     assert.deepEqual(stepsInBrief(withArchives(world, 0, newer), change), stepsInBrief(world, change));
   });
-  it("no archive: nothing to do, which Preflight refuses", () => assert.deepEqual(stepsInBrief(gone, change), []));
-  it("not acknowledged: unanswered", () =>
+  it("plans nothing without an archive, which Preflight refuses", () =>
+    assert.deepEqual(stepsInBrief(gone, change), []));
+  it("fails with unavailable facts if the host's loss is not acknowledged", () =>
     assert.throws(
       () => planAuthority(gone, fourth.change),
       (error) => error instanceof FactsUnavailable,
     ));
-  it("a survivor that cannot be asked: unanswered", () =>
+  it("fails with unavailable facts if a remaining master is unreachable", () =>
     assert.throws(
       () => planAuthority(unreachable(world, master(2)), fourth.change),
       (error) => error instanceof FactsUnavailable,
     ));
 });
 
-describe("what is refused is not planned", () => {
-  it("a distrusted authority", () => {
+describe("a refused hand-over is not planned", () => {
+  it("refuses a CA that is not trusted", () => {
     const state = withMaster(fourth.world, master(3), { trust: { openshift: [], etcd: [] } });
     assert.throws(
       () => planAuthority(state, fourth.change),
@@ -405,7 +406,7 @@ describe("what is refused is not planned", () => {
   });
 });
 
-it("whoever holds what: the plan, carried out, leaves nothing to do and lowers no serial", () => {
+it("for any distribution of the CAs, applying the plan leaves nothing to do and lowers no serial", () => {
   const place = fc.record({
     path: fc.constantFrom(serial, etcdSerialPath, slip),
     serial: fc.integer({ min: 1, max: 30 }),
@@ -433,16 +434,16 @@ it("whoever holds what: the plan, carried out, leaves nothing to do and lowers n
   );
 });
 
-describe("what read tells", () => {
+describe("the notes that `read` reports", () => {
   const world = healthyWorld(4);
   const change = changeWithout(4, []);
   const recorded = { openshift: master(0), etcd: master(0) };
-  it("all as recorded, or nothing recorded yet", () => {
+  it("reports nothing if the holders are as recorded, or if nothing is recorded yet", () => {
     assert.deepEqual(authorityNotes(world, change, recorded), []);
     assert.deepEqual(authorityNotes(world, change, undefined), []);
     assert.deepEqual(authorityNotes(world, change, { openshift: "", etcd: "" }), []);
   });
-  it("lost", () =>
+  it("reports a lost CA", () =>
     assert.deepEqual(
       authorityNotes(
         withMaster(world, master(0), { authority: [authorityFactsAt(etcdSerialPath, "0A")] }),
@@ -451,7 +452,7 @@ describe("what read tells", () => {
       ),
       [`${master(0)} held OpenShift's CA (ca.serial.txt) and has it no more: no declared master has it`],
     ));
-  it("moved by hand", () =>
+  it("reports a CA that was moved manually", () =>
     assert.deepEqual(
       authorityNotes(
         holding(world, { 0: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(etcdSerialPath, "0A")] }),
@@ -460,7 +461,7 @@ describe("what read tells", () => {
       ),
       [`${master(0)} held etcd's CA (/etc/etcd/ca) and has it no more: it is on ${master(2)} now`],
     ));
-  it("without its key it is lost", () =>
+  it("treats a CA without its key as lost", () =>
     assert.equal(
       authorityNotes(
         holding(world, { 0: [authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A", { key: false })] }),
@@ -469,12 +470,12 @@ describe("what read tells", () => {
       ).length,
       1,
     ));
-  it("a holder that cannot be asked, or is declared no more, is not lost", () => {
+  it("does not report a loss if the holder is unreachable or no longer declared", () => {
     assert.deepEqual(authorityNotes(unreachable(world, master(0)), change, recorded), []);
     const { world: state, change: less } = fourth;
     assert.deepEqual(authorityNotes(settled(state, less), less, recorded), []);
   });
-  it("doubled", () => {
+  it("reports a duplicate CA", () => {
     const state = withMaster(world, master(2), {
       authority: [authorityFactsAt(etcdSerialPath, "01", { certificate: [sha256OfText("x")] })],
     });
@@ -493,7 +494,7 @@ describe("what read tells", () => {
   });
 });
 
-describe("the signers that the first master alone has", () => {
+describe("signers that only the first master has", () => {
   const { world, change } = fourth;
   const [logging, catalog] = signerFolders;
   const planned = (state: World, change: Change) =>
@@ -502,15 +503,15 @@ describe("the signers that the first master alone has", () => {
     );
   const having = withMaster(world, master(0), { signers: signerFolders });
 
-  it("go to the first that stays, and are there then", () => {
+  it("are copied to the first remaining master, after which nothing more is planned", () => {
     assert.deepEqual(planned(having, change), [`${logging} host>${master(1)}`, `${catalog} host>${master(1)}`]);
     assert.deepEqual(planned(settled(having, change), change), []);
   });
-  it("not where one that stays has them", () =>
+  it("are not copied if a remaining master has them", () =>
     assert.deepEqual(planned(withMaster(having, master(3), { signers: [logging] }), change), [
       `${catalog} host>${master(1)}`,
     ]));
-  it("not where their master stays", () =>
+  it("are not copied if their master remains", () =>
     assert.deepEqual(
       planned(
         withMaster(removalPlanOf(4, [3]).world, master(0), { signers: signerFolders }),
@@ -518,7 +519,7 @@ describe("the signers that the first master alone has", () => {
       ),
       [],
     ));
-  it("of a dead host out of its archive", () => {
+  it("are taken from the archive if the host is dead", () => {
     const archive = {
       ...archivedAuthorityOf([authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A")]),
       signers: signerFolders,
@@ -529,10 +530,10 @@ describe("the signers that the first master alone has", () => {
   });
 });
 
-describe("the first master is dead, and nothing of it was ever archived", () => {
+describe("the first master is dead and has no archive", () => {
   const dead = unreachable(fourth.world, master(0));
   const accepting = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
-  it("acknowledged, OpenShift's serial begins anew on every master, above all that were given", () => {
+  it("if acknowledged, OpenShift's serial restarts on every master, above all serials that were issued", () => {
     const steps = stepsInBrief(dead, accepting);
     assert.deepEqual(
       steps.map((step) => step.replace(/ [0-9A-F]{10} /, " … ")),
@@ -542,7 +543,7 @@ describe("the first master is dead, and nothing of it was ever archived", () => 
     assert.ok(begun > 2 ** 32 && begun < 2 ** 53, String(begun));
     assert.deepEqual(stepsInBrief(settled(dead, accepting), accepting), []);
   });
-  it("killed in between, the others get what the first of them has", () => {
+  it("after a kill, the other masters get the serial that the first one already has", () => {
     const [first] = planAuthority(dead, accepting);
     const next = stepsInBrief(worldAfter(dead, first ?? assert.fail()), accepting);
     assert.deepEqual(
@@ -550,6 +551,6 @@ describe("the first master is dead, and nothing of it was ever archived", () => 
       ["openshift … 1>2", "openshift … 1>3"],
     );
   });
-  it("else nothing begins anew", () =>
+  it("without the acknowledgement, no new serial is created", () =>
     assert.deepEqual(stepsInBrief(dead, removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change), []));
 });

@@ -8,7 +8,7 @@ import { onlyStep } from "../plan-helpers.ts";
 describe("when an earlier run did some or all of the work", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the manifest is moved and the process still listens: wait", () => {
+  it("waits for the port to close if the manifest is moved but the process still listens", () => {
     const step = onlyStep(
       planControllers(
         withMaster(world, master(3), {

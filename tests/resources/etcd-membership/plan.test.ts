@@ -215,7 +215,7 @@ const cases: readonly PlanCase[] = [
   },
 ];
 
-describe("steps before the survivors' files", () => {
+describe("the steps before the edits of etcd.conf", () => {
   for (const { what, count, leaving, leader = 0, arrange = [], purge = false, steps } of cases)
     it(`${count}→${count - leaving.length}: ${what}`, () => {
       const { change } = removalPlanOf(count, leaving, all);
@@ -225,7 +225,7 @@ describe("steps before the survivors' files", () => {
       const files = planned.filter((step) => step.do === "edit");
       assert.deepEqual(planned.map(brief), [...steps, ...files.map(brief)]);
       assert.equal(files.length, count - leaving.length);
-      // whatever is done, and in whichever of its steps a run ends, what is left is the rest of it
+      // After any step, planning again must give exactly the remaining steps.
       for (const at of planned.keys()) {
         const then = planned.slice(0, at + 1).reduce(worldAfter, world);
         const left = planMembership(then, { ...change, settings }).map(brief);
@@ -234,26 +234,26 @@ describe("steps before the survivors' files", () => {
     });
 });
 
-describe("what the titles say", () => {
+describe("the titles of the steps", () => {
   const title = (title: (world: World) => World, count = 4) => {
     const last = count - 1;
     const { change } = removalPlanOf(count, [last], all);
     const [first, second] = planMembership(title(healthyWorld(count, leavingHostNames(change), last)), change);
     return [first?.title ?? "", second?.title ?? ""];
   };
-  it("3.2 leads: its pod is stopped, why, and until when", () =>
+  it("for an etcd 3.2 leader, the title explains why its pod is stopped and what is awaited", () =>
     assert.equal(
       title(three)[0],
       "etcd pod off before its member is removed, since it leads and etcd 3.2.32 has no move-leader: etcd.yaml to disabled/, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile",
     ));
-  it("3.2 leads and the others are too few: the removal ends its leadership", () =>
+  it("for an etcd 3.2 leader with too few other members, the title says that the removal ends its leadership", () =>
     assert.match(
       title(three, 2)[0] ?? "",
       /^remove etcd member 91bc3c398fb3c146 \(.*\), which ends its leadership; judged anew right before, then prove 1 healthy member$/,
     ));
-  it("3.4 leads: who is to lead", () =>
+  it("for an etcd 3.4 leader, the title shows the next leader", () =>
     assert.equal(title(four)[0], `move etcd's leadership from ${master(3)} to member ${memberIdOf(0)} (${master(0)})`));
-  it("the commands of a stop are those of the pod", () => {
+  it("the step that stops the leader shows the commands that disable the pod", () => {
     const { change } = removalPlanOf(4, [3]);
     const [stop] = planMembership(three(healthyWorld(4, [master(3)], 3)), change);
     assert.deepEqual(stop?.commands, [
@@ -263,7 +263,7 @@ describe("what the titles say", () => {
   });
 });
 
-it("which etcd has move-leader", () => {
+it("hasMoveLeader detects the etcd versions that support move-leader", () => {
   const having = ["3.3.0", "3.3.27", "3.4.27", "3.10.1", "4.0.0", "", "unknown"];
   const without = ["3.2.32", "3.1.9", "3.0.0", "2.3.8"];
   assert.deepEqual([...having, ...without].filter(hasMoveLeader), having);
@@ -272,7 +272,7 @@ it("which etcd has move-leader", () => {
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the member by its id through a survivor, then its pod, then the survivors' etcd.conf", () => {
+  it("removes the member by id on a remaining host, stops its pod, and then edits etcd.conf on the others", () => {
     const steps = planMembership(world, change);
     assert.deepEqual(briefSteps(steps), [
       `remove-member ${master(0)}`,
@@ -293,7 +293,7 @@ describe("retiring one of four masters", () => {
     }
   });
 
-  it("the member is gone: only its pod and the files are left", () => {
+  it("only stops the pod and edits the files if the member is already removed", () => {
     const done = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     assert.deepEqual(
       planMembership(done, change).map((step) => step.do),
@@ -302,7 +302,7 @@ describe("retiring one of four masters", () => {
   });
 
   const lost1 = unreachable(world, master(1));
-  it("a survivor while a member is still to be removed: refused by the quorum's rules", () =>
+  it("refuses under the quorum rules if a remaining member is unreachable", () =>
     assert.throws(
       () => planMembership(lost1, change),
       (error) => {
@@ -313,16 +313,16 @@ describe("retiring one of four masters", () => {
     ));
 });
 
-describe("who is who in etcd", () => {
+describe("matching etcd members to hosts", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const members =
     (world.hosts[master(0)] as { etcd?: { members: Parameters<typeof memberOfHost>[2] } }).etcd?.members ?? [];
 
-  it("by the exact host of the peer URL first, whatever the name", () => {
+  it("matches the host of the peer URL first, regardless of the member's name", () => {
     const renamed = members.map((member, n) => ({ ...member, name: n === 0 ? master(3) : `etcd-${n}` }));
     assert.equal(memberOfHost(master(3), change, renamed)?.id, memberIdOf(3));
   });
-  it("an unstarted one has only its peer URL", () => {
+  it("matches an unstarted member by its peer URL", () => {
     const unstarted = members.map((member, n) =>
       n === 3 ? { ...member, name: "", clientURLs: [], started: false } : member,
     );
@@ -330,19 +330,19 @@ describe("who is who in etcd", () => {
     const steps = planMembership(withEtcd(world, { members: unstarted }), change);
     assert.match(steps[0]?.title ?? "", new RegExp(`^remove etcd member ${memberIdOf(3)} \\(unstarted, `));
   });
-  it("by name where no URL fits", () => {
+  it("matches by name if no peer URL matches", () => {
     const elsewhere = members.map((member, n) =>
       n === 3 ? { ...member, peerURLs: ["https://10.1.1.1:2380"] } : member,
     );
     assert.equal(memberOfHost(master(3), change, elsewhere)?.id, memberIdOf(3));
   });
-  it("an address that only begins alike is another host's", () => {
+  it("does not match an address that only has the same prefix", () => {
     const near = members.map((member, n) =>
       n === 3 ? { ...member, name: "x", peerURLs: ["https://192.168.55.210:2380"] } : member,
     );
     assert.equal(memberOfHost(master(3), change, near), undefined);
   });
-  it("two that fit: refused, with both ids", () => {
+  it("refuses if two members match, and reports both ids", () => {
     const twice = [...members, { ...members[3], id: "abc", name: "again" } as (typeof members)[number]];
     const refusal = { name: "Refusal", message: new RegExp(`2 etcd members fit ${master(3)}: ${memberIdOf(3)}, abc;`) };
     assert.throws(() => memberOfHost(master(3), change, twice), refusal);
@@ -354,34 +354,34 @@ describe("who is who in etcd", () => {
   });
 });
 
-describe("the leader leaves", () => {
+describe("when the etcd leader leaves", () => {
   const { change } = removalPlanOf(4, [3]);
   const world = withEtcdVersion("3.4.27", healthyWorld(4, [master(3)], 3));
-  it("leadership moves to a survivor before the removal", () => {
+  it("moves leadership to a remaining member before the removal", () => {
     const [move, remove] = planMembership(world, change);
     assert.ok(move?.do === "move-leader" && remove?.do === "remove-member");
     assert.deepEqual([move.host, move.member, move.to], [master(3), memberIdOf(3), memberIdOf(0)]);
     assert.deepEqual(move.commands, [`etcdctl move-leader ${memberIdOf(0)}`]);
   });
-  it("once another leads, only the removal is left", () => {
+  it("continues with the removal once another member is the leader", () => {
     const [move] = planMembership(world, change);
     assert.equal(planMembership(worldAfter(world, move ?? assert.fail()), change)[0]?.do, "remove-member");
   });
-  it("a survivor that leads stays the leader", () =>
+  it("does not move leadership away from a remaining member", () =>
     assert.equal(planMembership(healthyWorld(4, [master(3)], 1), change)[0]?.do, "remove-member"));
-  it("to the first healthy survivor, not to another one that leaves", () => {
+  it("moves leadership to the first healthy remaining member, not to another leaving member", () => {
     const { change: two } = removalPlanOf(5, [0, 1]);
     const moves = planMembership(withEtcdVersion("3.4.27", healthyWorld(5, leavingHostNames(two), 1)), two).flatMap(
       (step) => (step.do === "move-leader" ? [[step.host, step.member, step.to]] : []),
     );
     assert.deepEqual(moves, [[master(1), memberIdOf(1), memberIdOf(2)]]);
   });
-  it("beside an unhealthy survivor: refused, as Preflight does", () =>
+  it("refuses, like Preflight, if a remaining member is unhealthy", () =>
     assert.throws(() => planMembership(withEtcd(world, { healthy: false }, master(0)), change), {
       name: "Refusal",
       message: `refusing to remove a member while survivor ${master(0)} (${memberIdOf(0)}) is not healthy: repair it first`,
     }));
-  it("an alarm and an unacknowledged risk are refused in one sentence after the other", () => {
+  it("reports an alarm and unacknowledged risks in the same refusal", () => {
     const { world: three, change } = removalPlanOf(3, [2]);
     const state = withEtcd(three, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] });
     assert.throws(() => planMembership(state, change), {
@@ -392,7 +392,7 @@ describe("the leader leaves", () => {
   });
 });
 
-describe("several leave: the dead before the living, the leader last", () => {
+describe("with several leaving members, dead members are removed first and the leader last", () => {
   const acknowledge = [
     "below-three-masters",
     "even-members",
@@ -414,13 +414,13 @@ describe("several leave: the dead before the living, the leader last", () => {
     state: (world: World) => World,
     order: number[],
   ][] = [
-    ["all well", 6, [1, 2, 4], 0, (world) => world, [1, 2, 4]],
-    ["the leader among them", 6, [1, 2, 4], 1, (world) => world, [2, 4, 1]],
+    ["all are healthy", 6, [1, 2, 4], 0, (world) => world, [1, 2, 4]],
+    ["one of them is the leader", 6, [1, 2, 4], 1, (world) => world, [2, 4, 1]],
     ["the last is gone", 5, [1, 2, 4], 1, (world) => gone(world, 4), [4, 2, 1]],
-    ["the last does not answer etcd", 5, [1, 2, 4], 0, (world) => sick(world, 4), [4, 1, 2]],
+    ["the last has an unhealthy etcd", 5, [1, 2, 4], 0, (world) => sick(world, 4), [4, 1, 2]],
     ["the last never started", 5, [1, 4], 1, (world) => unstarted(world, 4), [4, 1]],
     ["two are dead", 6, [0, 3, 5], 0, (world) => sick(gone(world, 5), 3), [3, 5, 0]],
-    ["the leader is gone: it leads no more in truth, and is dead", 5, [1, 2], 2, (world) => gone(world, 2), [2, 1]],
+    ["a leader that is gone counts as dead", 5, [1, 2], 2, (world) => gone(world, 2), [2, 1]],
   ];
   for (const [what, count, leaving, leader, arrange, order] of cases)
     it(what, () => {
@@ -438,7 +438,7 @@ describe("several leave: the dead before the living, the leader last", () => {
         decideRemovals({ members, leaving: leavingHostNames(change), acknowledge }).order,
         order.map(master),
       );
-      // the one that leads moves its leadership right before it goes, at the very end
+      // The leader is removed last, and moves its leadership right before that.
       const moves = planMembership(world, change).flatMap((step, at) =>
         step.do === "move-leader" ? [[at, step.host]] : [],
       );
@@ -450,9 +450,9 @@ describe("several leave: the dead before the living, the leader last", () => {
     });
 });
 
-describe("the leaving host is gone, and that is acknowledged", () => {
+describe("when the leaving host is gone and that is acknowledged", () => {
   const { change } = removalPlanOf(4, [3], [`host-gone:${master(3)}`]);
-  it("its member leads, and nothing is asked of it all the same", () => {
+  it("runs no step on the host, even if its member is the leader", () => {
     const steps = planMembership(unreachable(healthyWorld(4, [master(3)], 3), master(3)), change);
     assert.deepEqual(
       briefSteps(steps).filter((step) => step.endsWith(master(3))),

@@ -1,7 +1,4 @@
-/**
- * Restores on trial, with a real etcd: live ones on unix sockets, whose snapshots are rehearsed in a folder of the
- * test's own.
- */
+/** Tests the test restore with real etcd servers on Unix sockets. Snapshots are restored in a temporary folder. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -59,11 +56,11 @@ interface Snapshot {
   bytes: Buffer;
   revision: string;
   keys: number;
-  /** What `snapshot status` counts. */
+  /** The key count that `snapshot status` reports. */
   total: number;
 }
 
-/** A live etcd with keys that are overwritten, deleted and compacted, so that few counts agree; its snapshot. */
+/** Snapshots a live etcd whose keys were overwritten, deleted and compacted, so that the key counts differ. */
 async function snapshotOf(keys: number): Promise<Snapshot> {
   const live = await startEtcd();
   try {
@@ -85,7 +82,7 @@ async function snapshotOf(keys: number): Promise<Snapshot> {
   }
 }
 
-/** The same of a cluster of three, with certificates. @param programs the folder of its etcd and etcdctl */
+/** Snapshots a three-member cluster that uses TLS. @param programs the folder with etcd and etcdctl */
 async function snapshotOfThree(programs: string): Promise<Snapshot> {
   const etcd = new LoopbackEtcd(programs, 23_270);
   const ctl = (...args: string[]): string => {
@@ -118,19 +115,19 @@ const rehearsalOptionsFor = (s: Snapshot, over: Partial<RehearsalOptions> = {}):
   ...over,
 });
 
-/** This machine under another name, its scripts changed on the way. */
+/** Returns a runner for this machine under another name, which modifies each script before running it. */
 const meddled = (change: (script: string) => string): ScriptRunner => ({
   name: "here",
   ask: (script, options) => thisMachine.ask(change(script), options),
   run: (script, options) => thisMachine.run(change(script), options),
 });
-/** A program in a folder of its own that nobody may run too. @param programs the folder of the real ones */
+/** Writes a fake program that the user `nobody` can run too. @param programs the folder with the real programs */
 function fake(name: string, text: string, programs = "/usr/bin"): string {
   const bin = mkdtempSync(join(folder, "bin-"));
   chmodSync(bin, 0o755);
   writeFileSync(join(bin, name), `#!/bin/sh\n${text}\n`);
   chmodSync(join(bin, name), 0o755);
-  // the etcdctl beside the etcd is preferred
+  // The code under test prefers the etcdctl that is in the same folder as etcd.
   if (name === "etcdctl") symlinkSync(join(programs, "etcd"), join(bin, "etcd"));
   return bin;
 }
@@ -146,8 +143,8 @@ const orEmpty = (ask: () => string): string => {
   }
 };
 /**
- * Only the processes of this test file count, since another may rehearse meanwhile. A process that cannot be inspected
- * counts too, unless it is just ending.
+ * Only this file's processes count, because another test file may run a test restore at the same time. A process that
+ * cannot be inspected counts too, unless it is exiting.
  */
 function isOurs({ pid }: { pid: number }): boolean {
   const of = (name: string) => orEmpty(() => readFileSync(`/proc/${pid}/${name}`, "latin1"));
@@ -172,7 +169,7 @@ const failsWith = (message: RegExp) => (error: unknown) => {
   return true;
 };
 
-describe("a rehearsal", { skip }, () => {
+describe("a test restore", { skip }, () => {
   let good: Snapshot;
   before(async () => {
     good = await snapshotOf(6);
@@ -184,7 +181,7 @@ describe("a rehearsal", { skip }, () => {
   });
   after(() => rmSync(folder, { recursive: true }));
 
-  test("of a good snapshot: the live keys, not those that snapshot status counts", async (t) => {
+  test("of a good snapshot counts the live keys, not the keys that `snapshot status` counts", async (t) => {
     assert.notEqual(good.keys, good.total);
     const lines: string[] = [];
     const { seconds, ...rest } = (await rehearse(rehearsalOptionsFor(good, { say: (text) => lines.push(text) }))) as {
@@ -196,7 +193,7 @@ describe("a rehearsal", { skip }, () => {
     t.diagnostic(`${good.bytes.length} bytes in ${seconds} s`);
   });
 
-  test("of an etcd without keys", async () => {
+  test("works for an etcd without keys", async () => {
     const live = await startEtcd();
     live.ctl(3, "snapshot", "save", "s.db");
     const bytes = readFileSync(join(live.folder, "s.db"));
@@ -208,13 +205,13 @@ describe("a rehearsal", { skip }, () => {
     );
   });
 
-  test("not at all, when the configuration says so", async () =>
+  test("is skipped if the configuration disables it", async () =>
     assert.deepEqual(await rehearse(rehearsalOptionsFor(good, { on: "nowhere" })), {
       rehearsed: false,
       why: "backup.rehearsal is false",
     }));
 
-  test("through SSH, the snapshot by standard input, whatever ETCD_ variables are there", async () => {
+  test("works over SSH with the snapshot on standard input, regardless of ETCD_ variables", async () => {
     const sshd = await startSshd([
       `SetEnv ETCD_NAME=evil ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:1 ETCDCTL_ENDPOINTS=a:1 TMPDIR=${scratches}`,
     ]);
@@ -304,13 +301,13 @@ describe("a rehearsal", { skip }, () => {
   for (const [what, over, message] of refused)
     test(`refused: ${what}`, () => assert.rejects(rehearse(rehearsalOptionsFor(good, over(good))), failsWith(message)));
 
-  test("refused: a snapshot of another cluster", async () => {
+  test("refuses a snapshot of another cluster", async () => {
     const other = await snapshotOf(4);
     const of = rehearsalOptionsFor(other, { keys: good.keys });
     await assert.rejects(rehearse(of), failsWith(/has 4 keys at revision \d+, the live cluster had 6/));
   });
 
-  test("refused: too little room, said in numbers", () =>
+  test("refuses if there is too little disk space, and reports the sizes", () =>
     assert.rejects(
       rehearse(rehearsalOptionsFor(good, { on: meddled((s) => s.replace('echo "$k"', "echo 7")) })),
       failsWith(
@@ -318,7 +315,7 @@ describe("a rehearsal", { skip }, () => {
       ),
     ));
 
-  test("a later etcd that does not restore it: both versions are told, and the way out", async () => {
+  test("reports both versions and the fix if a newer etcd cannot restore the snapshot", async () => {
     const later = "3.99.1";
     const bin = fake("etcd", `echo "etcd Version: ${later}"`);
     for (const tool of ["etcdctl", "etcdutl"]) {
@@ -335,7 +332,7 @@ describe("a rehearsal", { skip }, () => {
     );
   });
 
-  describe("which etcd", () => {
+  describe("choosing the etcd program", () => {
     const only = (folders: string) => (script: string) =>
       script.replace(/^look "\$@".*$/m, `set -- ${folders}; look "$@"`);
     const why = async (folders: string) => {
@@ -343,9 +340,9 @@ describe("a rehearsal", { skip }, () => {
       return chooseEtcd(parseEtcdBinaries(stdout), "3.4.23", "this machine");
     };
 
-    test("none on PATH, nor where one is put by hand", async () =>
+    test("reports that there is no etcd on PATH or in the folders for manual installs", async () =>
       assert.deepEqual(await why("/nowhere relative"), { why: "no etcd on this machine: install etcd 3.4 or later" }));
-    test("an older one, which is asked for its version with a clean environment", async () => {
+    test("rejects an older etcd, whose version is queried with a clean environment", async () => {
       const bin = fake("etcd", `[ -z "$ETCD_NAME" ] || exit 1; echo "etcd Version: 3.3.1"; echo "Git SHA: 1.2.3"`);
       process.env["ETCD_NAME"] = "x";
       try {
@@ -356,26 +353,23 @@ describe("a rehearsal", { skip }, () => {
         delete process.env["ETCD_NAME"];
       }
     });
-    test("the real one", async () => {
+    test("finds the installed etcd", async () => {
       const etcd = (await why("/usr/bin")) as RehearsalPrograms;
       assert.deepEqual([etcd.version, etcd.etcd], [version, "/usr/bin/etcd"]);
     });
-    test("this machine's is too old: not rehearsed, and said plainly", async () =>
+    test("skips the test restore and says so if this machine's etcd is too old", async () =>
       assert.deepEqual(await rehearse(rehearsalOptionsFor(good, { clusterVersion: "3.98.0" })), {
         rehearsed: false,
         why: `etcd ${version} on this machine is older than the cluster's 3.98.0: install etcd 3.98 or later on this machine, or set backup.rehearsal.host to a machine that has it`,
       }));
-    test("a host that was named for it is a promise", () =>
+    test("fails if the configured host has no etcd", () =>
       assert.rejects(
         rehearse(rehearsalOptionsFor(good, { on: meddled(only("/nowhere")) })),
         failsWith(/on here failed: no etcd on here: install etcd \d\.\d or later; or take backup\.rehearsal out/),
       ));
   });
 
-  /**
-   * Its guarantees, looked at while its question waits. @param programs the folder of the real ones, which are of the
-   * cluster's version
-   */
+  /** Checks the isolation of a paused test restore. @param programs the folder with the cluster's etcd version */
   async function holds(t: TestContext, snapshot: Snapshot, programs: string, clusterVersion: string): Promise<void> {
     const seen = join(mkdtempSync(join(folder, "seen-")), "all");
     chmodSync(dirname(seen), 0o755);
@@ -439,7 +433,7 @@ describe("a rehearsal", { skip }, () => {
         ["127.0.0.1:0", "127.0.0.2:0"],
         "ss sees the sockets, so it would see a port",
       );
-      // others of nobody's, of nobody's own group, do not get in: neither by name, nor by /proc
+      // Other processes of the user and group `nobody` have no access, either by path or through /proc.
       for (const path of [`${scratch}/work`, `/proc/${pid}/cwd/`])
         assert.throws(() =>
           execFileSync("setpriv", ["--reuid=65534", "--regid=65534", "--clear-groups", "ls", path], {
@@ -463,12 +457,12 @@ describe("a rehearsal", { skip }, () => {
     const programs = join(folder, `etcd-${old}`);
     let snapshot: Snapshot;
     before(async () => {
-      // where they are built nobody else may enter
+      // The programs are copied because other users cannot enter the folder in which they are built.
       cpSync(await oldEtcd(old), programs, { recursive: true });
       snapshot = await snapshotOfThree(programs);
     });
 
-    test("the snapshot of three members", async (t) => {
+    test("restores the snapshot of a three-member cluster", async (t) => {
       first(programs);
       const { seconds, ...done } = (await rehearse(rehearsalOptionsFor(snapshot, { clusterVersion: old }))) as {
         seconds: number;
@@ -478,7 +472,7 @@ describe("a rehearsal", { skip }, () => {
       t.diagnostic(`in ${seconds} s`);
     });
     test(`while it runs: ${guarded}`, { skip: !root && "not root" }, (t) => holds(t, snapshot, programs, old));
-    test("what is no snapshot is refused by it too", () => {
+    test("refuses a file that is not a snapshot", () => {
       first(programs);
       const none = Buffer.alloc(4096);
       const order = rehearsalOptionsFor({ ...snapshot, bytes: none }, { clusterVersion: old });
@@ -490,12 +484,12 @@ describe("a rehearsal", { skip }, () => {
     ["memory", /ulimit -d \d+/, "ulimit -d 30000"],
     ["a file's size", /ulimit -f \d+/, "ulimit -f 20"],
   ] as const)
-    test(`the limit of ${what} bites`, async () => {
+    test(`the limit of ${what} is enforced`, async () => {
       const on = meddled((s) => s.replace(limit, small));
       await assert.rejects(rehearse(rehearsalOptionsFor(good, { on })), failsWith(/exit [34]; /));
     });
 
-  test("of an etcd that hangs: ended in time", async () => {
+  test("stops an etcd that hangs in time", async () => {
     first(fake("etcd", `case "$*" in --version) echo "etcd Version: ${version}" ;; *) exec sleep 1000 ;; esac`));
     const started = Date.now();
     const on = meddled((s) => s.replace("part 60 ", "part 2 "));
@@ -506,7 +500,7 @@ describe("a rehearsal", { skip }, () => {
     assert.ok(Date.now() - started < 10_000);
   });
 
-  test("of a restorer that hangs, and does not mind TERM", async () => {
+  test("stops a restore command that hangs and ignores TERM", async () => {
     const hangs = `case "$*" in *restore*) trap '' TERM; while :; do sleep 1; done ;; esac; exec /usr/bin/etcdctl "$@"`;
     first(fake("etcdctl", hangs));
     const on = meddled((s) => s.replace("part 120 ", "part 1 "));
@@ -514,7 +508,7 @@ describe("a rehearsal", { skip }, () => {
     await untilFound(() => processesWith("snapshot restore").length === 0);
   });
 
-  test("ended by its deadline: everything it started ends too, and cleans up", async () => {
+  test("at its deadline, stops everything that it started and cleans up", async () => {
     first(fake("etcdctl", `case "$*" in *" get "*) sleep 100 ;; esac; exec /usr/bin/etcdctl "$@"`));
     const on: ScriptRunner = {
       ...thisMachine,
@@ -527,15 +521,15 @@ describe("a rehearsal", { skip }, () => {
     );
   });
 
-  describe("killed in the middle", () => {
-    /** The bare script under a shell of our own, until its etcd runs. */
+  describe("when it is killed while running", () => {
+    /** Runs the script directly in a shell, and returns once its etcd is running. */
     async function begun(serve: number): Promise<{ pid: number; scratch: string }> {
       const set = chooseEtcd(
         parseEtcdBinaries((await thisMachine.ask(etcdBinariesScript, { what: "looking", deadline: 30 })).stdout),
         version,
         "x",
       ) as RehearsalPrograms;
-      // nobody asks, so it would wait for ever
+      // No query is sent, so the script would wait forever.
       const script = rehearsalScript({
         ...set,
         bytes: good.bytes.length,
@@ -552,13 +546,13 @@ describe("a rehearsal", { skip }, () => {
       return { pid: child.pid ?? 0, scratch: join(scratches, left()[0] ?? "") };
     }
 
-    test("by TERM: nothing is left", async () => {
+    test("leaves nothing behind after TERM", async () => {
       const { pid } = await begun(60);
       process.kill(pid, "SIGTERM");
       await untilFound(() => left().length === 0 && runningEtcds().length === 0);
     });
 
-    test("by KILL: its etcd ends at its limit; the scratch goes with the next run once it is an hour old", async () => {
+    test("after KILL, its etcd exits at its time limit, and a later run deletes the folder once it is an hour old", async () => {
       const { pid, scratch } = await begun(3);
       process.kill(pid, "SIGKILL");
       assert.ok(runningEtcds().length > 0);

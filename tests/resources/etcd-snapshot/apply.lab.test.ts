@@ -1,7 +1,4 @@
-/**
- * A snapshot of a real etcd on this machine, which plays the host: its scripts are run here, with etcd's folder and
- * endpoint put in.
- */
+/** Tests snapshots of a real etcd. The host's scripts run on this machine, with etcd's folder and endpoint replaced. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import {
@@ -29,10 +26,7 @@ const folder = mkdtempSync(join(tmpdir(), "snapshot-"));
 const programFolder = join(folder, "bin");
 const compactions = join(folder, "compactions");
 
-/**
- * An etcdctl that takes no certificate and no endpoint but the live one; before a count it compacts as often as it is
- * told.
- */
+/** An etcdctl wrapper that uses only the live endpoint, without TLS. It can compact etcd before keys are counted. */
 const compactingEtcdctl = (live: Etcd): string => `#!/bin/sh
 while :; do case $1 in --cert|--key|--cacert|--endpoints) shift 2 ;; *) break ;; esac; done
 e() { ( cd ${live.folder} && exec /usr/bin/etcdctl --endpoints unix://c:0 "$@" ); }
@@ -77,7 +71,7 @@ describe("a snapshot", { skip }, () => {
         const done = new Promise<{ code: number; stderr: string }>((resolve) =>
           child.once("close", (code) => resolve({ code: code ?? 255, stderr: "" })),
         );
-        // as over SSH: what nobody has read yet when the process ends is kept (node would drop a child's)
+        // As over SSH, unread output is kept when the process exits. Node.js would discard a child's unread output.
         return Promise.resolve({ stdout: child.stdout.pipe(new PassThrough()), done });
       },
     };
@@ -100,7 +94,7 @@ describe("a snapshot", { skip }, () => {
   const named = (run: string) => readdirSync(join(archive, host.name)).filter((file) => file.includes(run));
   const compact = (times: number) => writeFileSync(compactions, "once\n".repeat(times));
 
-  test("is counted live, restored on trial, and its manifest tells cluster, members and version", async () => {
+  test("is compared with the live key count and test-restored, and its manifest has the cluster, members and version", async () => {
     const lines: string[] = [];
     const record = await takeSnapshot(host, order("good", { say: (text) => lines.push(text) }));
     const { rehearsal } = record;
@@ -120,7 +114,7 @@ describe("a snapshot", { skip }, () => {
     assert.ok(String(manifest["clusterId"]) !== id && String(manifest["version"]) === rehearsal.etcd);
   });
 
-  test("without a rehearsal it says so, in the record, the manifest and aloud", async () => {
+  test("without a test restore says so in the record, the manifest and the output", async () => {
     const lines: string[] = [];
     const record = await takeSnapshot(host, order("quiet", { rehearsal: "nowhere", say: (text) => lines.push(text) }));
     assert.deepEqual(record.rehearsal, { rehearsed: false, why: "backup.rehearsal is false" });
@@ -143,7 +137,7 @@ describe("a snapshot", { skip }, () => {
     assert.ok(!existsSync(compactions) || readFileSync(compactions, "utf8") === "");
   });
 
-  test("that does not restore to the live count gets no final name here", async () => {
+  test("whose restored key count differs from the live count is not stored under its final name", async () => {
     const lying = {
       ...thisMachine,
       name: "here",

@@ -1,4 +1,4 @@
-/** Throw-away etcds of the real kind, on unix sockets in a folder of their own. End with the test. */
+/** Starts real, temporary etcd servers on Unix sockets, each in its own folder. They stop when the test finishes. */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,23 +8,23 @@ export const hasEtcdPrograms = ["etcd", "etcdctl"].every((name) => spawnSync(nam
 
 export interface Etcd {
   readonly folder: string;
-  /** The data folder, `member` in it. */
+  /** The data folder, which contains `member`. */
   readonly data: string;
   readonly pid: number;
-  /** etcdctl's standard output. @throws when it fails */
+  /** Runs etcdctl and returns its standard output. @throws if it fails */
   ctl(api: 2 | 3, ...args: string[]): string;
-  /** Ends it, and waits for that; the data stays. */
+  /** Stops etcd and waits until it has exited. The data is kept. */
   stop(): Promise<void>;
-  /** Ends it and removes its folder. */
+  /** Stops etcd and removes its folder. */
   remove(): Promise<void>;
 }
 
 const cleanEnvironment = { PATH: process.env["PATH"] ?? "", LC_ALL: "C" };
 
-/** @param data a data folder to start from; by default an empty one */
+/** @param data the data folder to start from; an empty folder by default */
 export async function startEtcd(options: readonly string[] = [], data?: string): Promise<Etcd> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-"));
-  // etcd 3.4 wants a port even of a socket's name; the socket lies in the working directory
+  // etcd 3.4 requires a port even in a socket's name. The socket is created in the working directory.
   const urls = ["--listen-client-urls", "--advertise-client-urls"].flatMap((name) => [name, "unix://c:0"]);
   const peers = ["--listen-peer-urls", "--initial-advertise-peer-urls"].flatMap((name) => [name, "unix://p:0"]);
   const args = [...urls, ...peers, "--name", "live", "--initial-cluster", "live=unix://p:0", "--enable-v2"];
@@ -69,7 +69,7 @@ async function answers(etcd: Etcd, child: ChildProcess, log: () => string): Prom
         etcd.ctl(3, "get", "nothing");
         return;
       } catch {
-        // not yet
+        // etcd is not answering yet.
       }
     }
     await new Promise((resolve) => setTimeout(resolve, 100));
@@ -85,7 +85,7 @@ function ended(child: ChildProcess): Promise<void> {
   return gone;
 }
 
-/** The processes whose command line holds a text: `pid command line`. */
+/** Returns the processes whose command line contains the text. */
 export function processesWith(text: string): { pid: number; line: string }[] {
   return execFileSync("ps", ["-eo", "pid=,args="], { encoding: "utf8", maxBuffer: 16 * 1024 * 1024 })
     .split("\n")

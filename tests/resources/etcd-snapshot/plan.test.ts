@@ -13,7 +13,7 @@ import { briefSteps } from "../plan-helpers.ts";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("a snapshot of the survivor that is furthest, with the v2 store", () => {
+  it("takes the snapshot from the remaining member with the highest revision, and includes the v2 store", () => {
     const steps = planSnapshot(world, change);
     assert.deepEqual(briefSteps(steps), [...[3, 0, 1, 2].map((n) => `backup ${master(n)}`), `snapshot ${master(2)}`]);
     assert.ok(steps.slice(0, 4).every((step) => step.do === "backup" && step.what === "etcd-config"));
@@ -32,27 +32,27 @@ describe("retiring one of four masters", () => {
   });
 });
 
-describe("the snapshot", () => {
+describe("the source and the description of the snapshot", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  it("never of the leaving member, though it is furthest", () =>
+  it("never uses the leaving member, even if it has the highest revision", () =>
     assert.equal(planSnapshot(world, change).at(-1)?.host, master(2)));
-  it("nor of one that is not healthy or has not told its revision", () => {
+  it("never uses a member that is unhealthy or did not report its revision", () => {
     const state = withEtcd(withEtcd(world, { healthy: false }, master(2)), { status: undefined }, master(1));
     assert.equal(planSnapshot(state, change).at(-1)?.host, master(0));
   });
-  it("no healthy survivor: refused", () =>
+  it("refuses if no remaining member is healthy", () =>
     assert.throws(() => planSnapshot(withEtcd(world, { healthy: false }), change), {
       name: "Refusal",
       message: /no healthy surviving etcd member/,
     }));
   const last = (state: World, over: Change = change) => planSnapshot(state, over).at(-1) ?? assert.fail();
   const manifest = (endpoint: string) => withFile(world, master(2), "manifest", () => etcdManifestText(endpoint));
-  it("the endpoint is the manifest's own", () => {
+  it("uses the endpoint from the etcd manifest", () => {
     const step = last(manifest("https://master-2.example.com:4001"));
     assert.ok(step.do === "snapshot" && step.endpoint === "https://master-2.example.com:4001");
     assert.doesNotMatch(step.title, /names no endpoint/);
   });
-  it("or the declared address, which the title says", () => {
+  it("falls back to the declared address, and mentions that in the title", () => {
     for (const state of [
       manifest("https://127.0.0.1:2379"),
       withFile(world, master(2), "manifest", () => "kind: Pod\n"),
@@ -63,12 +63,12 @@ describe("the snapshot", () => {
       assert.match(step.title, /etcd\.yaml names no endpoint, so the declared address is asked$/);
     }
   });
-  it("a manifest that leads to another host: refused", () =>
+  it("refuses if the manifest's endpoint belongs to another host", () =>
     assert.throws(() => last(manifest("https://192.168.55.12:2379")), {
       name: "Refusal",
       message: /^master-2\.example\.com: .*etcd\.yaml: .*asks https:\/\/192\.168\.55\.12:2379, which is not/,
     }));
-  it("etcdctl in the pod, and how, is shown", () => {
+  it("shows whether etcdctl runs on the host or in the pod", () => {
     const by = (via: "host" | "master-exec" | "oc-exec") => last(withEtcd(world, { via }));
     assert.match(by("host").commands?.join("") ?? "", /\(etcdctl of the host\)$/);
     assert.match(by("master-exec").commands?.join("") ?? "", /\(in the etcd pod, by master-exec\)$/);
@@ -76,7 +76,7 @@ describe("the snapshot", () => {
     assert.match(step.commands?.join("") ?? "", /\(in the pod master-etcd-master-2\.example\.com, by oc exec\)$/);
     assert.ok(step.do === "snapshot" && step.pod === "master-etcd-master-2.example.com");
   });
-  it("where it is restored on trial is shown", () => {
+  it("shows where the test restore runs", () => {
     const { settings } = change;
     const title = (rehearsal: Settings["backup"]["rehearsal"]) =>
       last(world, { ...change, settings: { ...settings, backup: { ...settings.backup, rehearsal } } }).title;
@@ -87,7 +87,7 @@ describe("the snapshot", () => {
     assert.match(title({ host: "etcd.example.com", address: "10.0.0.5" }), /on trial on etcd\.example\.com and its/);
     assert.match(title(false), /; not restored on trial \(backup\.rehearsal is false\)$/);
   });
-  it("the v2 store where it has keys or flannel is there", () => {
+  it("includes the v2 store if it has keys or flannel is installed", () => {
     const v2 = (state: World) =>
       planSnapshot(state, change).flatMap((step) => (step.do === "snapshot" ? [step.v2] : []));
     const none = withEtcd(world, { v2: false });
@@ -97,7 +97,7 @@ describe("the snapshot", () => {
     assert.deepEqual(v2(withEtcd(noFlannel, { v2: true })), [true]);
   });
 
-  it("the endpoint is the declared address, whatever etcd calls itself", () => {
+  it("uses the declared address, regardless of the endpoint that etcd reports", () => {
     const endpoint = (state: World, wanted: Change) =>
       planSnapshot(state, wanted).flatMap((step) => (step.do === "snapshot" ? [step.endpoint] : []));
     const renamed = withEtcd(world, ({ status }) => ({
@@ -109,7 +109,7 @@ describe("the snapshot", () => {
     assert.deepEqual(endpoint(asked, six), ["https://[FD00::13]:2379"]);
     assert.deepEqual(endpoint(withMaster(world, master(2), { files: {} }), six), ["https://[fd00::13]:2379"]);
   });
-  it("by revision as a number, not as text", () => {
+  it("compares revisions as numbers, not as text", () => {
     const state = withEtcd(
       withEtcd(world, ({ status }) => ({ status: status && { ...status, revision: "999" } })),
       ({ status }) => ({ status: status && { ...status, revision: "1000" } }),

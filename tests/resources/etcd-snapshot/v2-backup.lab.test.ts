@@ -1,4 +1,4 @@
-/** A backup of etcd's v2 store is one only when an etcd starts from it and has the keys; tried with a real etcd. */
+/** Tests that a real etcd starts from a backup of the v2 store and has all its keys. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import {
@@ -22,16 +22,14 @@ const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install e
 const folder = mkdtempSync(join(tmpdir(), "v2-"));
 const keys = Array.from({ length: 7 }, (_, n) => `/openshift.com/network/subnets/10.128.${n}.0-23`);
 
-/**
- * Starts a new cluster of one from the backup that was unpacked into `data`, as docs/restore.md does for the v2 store.
- */
+/** Starts a one-member cluster from the backup in `data`, as docs/restore.md describes for the v2 store. */
 const startFromBackup =
   "etcd --force-new-cluster --enable-v2 --data-dir data --name alone --listen-client-urls unix://c:0 --advertise-client-urls unix://c:0 --listen-peer-urls unix://p:0";
 
 describe("a v2 backup", { skip }, () => {
   let live: Etcd;
   before(async () => {
-    // ten entries make a snapshot of raft's, as a hundred thousand do in 3.2
+    // Make raft take a snapshot every 10 entries. In etcd 3.2, the default is 100,000.
     live = await startEtcd(["--snapshot-count", "10"]);
     for (const key of keys) live.ctl(2, "set", key, "x");
     for (let n = 0; n < 30; n += 1) live.ctl(3, "put", `/registry/k${n}`, "v");
@@ -43,7 +41,7 @@ describe("a v2 backup", { skip }, () => {
     rmSync(folder, { recursive: true });
   });
 
-  /** An etcdctl that changes a backup on the way. */
+  /** Writes an etcdctl wrapper that modifies the backup. */
   function etcdctl(name: string, backup: string): string {
     const bin = join(folder, name);
     mkdirSync(bin);
@@ -61,8 +59,8 @@ esac\n`,
   }
 
   /**
-   * As etcd 3.2 does it: the log keeps the entries of v3, and there is no database. 3.4 does that with --with-v3, and
-   * then waits for the database of an etcd that runs.
+   * Imitates etcd 3.2, whose backup keeps the v3 entries in the log and has no database. etcd 3.4 keeps them with
+   * --with-v3, but then waits for the database of the running etcd.
    */
   const withoutDatabase = (): string => {
     const copy = mkdtempSync(join(folder, "copy-"));
@@ -70,8 +68,8 @@ esac\n`,
   };
 
   /**
-   * Runs the host's script, unpacks what it made, and starts an etcd from it.
-   * @param later keys that are written before the snapshot whose database serves where the backup has none
+   * Runs the backup script, unpacks the result, and starts an etcd from it.
+   * @param later the number of keys written between the backup and the snapshot that supplies a missing database
    */
   async function restored(
     run: string,
@@ -93,7 +91,7 @@ esac\n`,
     return start(cwd);
   }
 
-  /** That of a snapshot which was taken afterwards, as docs/restore.md does. */
+  /** Adds the database from a snapshot that is taken after the backup, as docs/restore.md describes. */
   function addDatabase(path: string, later: number): void {
     for (let n = 0; n < later; n += 1) live.ctl(3, "put", `/registry/later${n}`, "v");
     live.ctl(3, "snapshot", "save", "later.db");
@@ -132,7 +130,7 @@ esac\n`,
   };
   const listed = (ctl: Etcd["ctl"]) => ctl(2, "ls", "/openshift.com/network/subnets").trim().split("\n").sort();
 
-  test("as etcd 3.4 writes it starts as a new cluster of one with every v2 key", async () => {
+  test("from etcd 3.4 starts as a new one-member cluster with every v2 key", async () => {
     const { ctl, end } = await restored("whole", `exec /usr/bin/etcdctl "$@"`);
     try {
       assert.deepEqual(listed(ctl), keys.slice(1));
@@ -144,7 +142,7 @@ esac\n`,
     }
   });
 
-  test("as etcd 3.2 writes it, without a database, starts with a snapshot's, and takes new v3 keys", async () => {
+  test("from etcd 3.2 starts with the database of a snapshot, and accepts new v3 keys", async () => {
     const { ctl, end } = await restored("old", withoutDatabase());
     try {
       assert.deepEqual(listed(ctl), keys.slice(1));
@@ -156,7 +154,7 @@ esac\n`,
     }
   });
 
-  test("… and with every v2 key when the cluster was written to before the snapshot", async () => {
+  test("from etcd 3.2 has every v2 key even if the cluster was written to before the snapshot", async () => {
     const { ctl, end } = await restored("ahead", withoutDatabase(), 30);
     try {
       assert.deepEqual(listed(ctl), keys.slice(1));
@@ -166,7 +164,7 @@ esac\n`,
     }
   });
 
-  test("that has no database is none: an etcd does not start from it", async () => {
+  test("cannot start an etcd without a database", async () => {
     const cwd = mkdtempSync(join(folder, "without-"));
     execFileSync("etcdctl", ["backup", "--data-dir", live.data, "--backup-dir", join(cwd, "data")], {
       env: { PATH: process.env["PATH"], ETCDCTL_API: "2" },

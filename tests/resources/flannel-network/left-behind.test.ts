@@ -1,7 +1,4 @@
-/**
- * FlannelNetwork where nodes fail: the real resource on a session whose hosts do what they are told in a world of
- * facts.
- */
+/** Tests how FlannelNetwork handles failing nodes. The real resource runs on a fake session with simulated hosts. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
@@ -39,7 +36,7 @@ const [four, three] = [mastersOf(4), mastersOf(3)];
 const node = (n: number): string => `node-${n}.example.com`;
 const path = "/etc/sysconfig/flanneld";
 
-/** Hosts in a world of facts. */
+/** A fake session. Commands on its hosts change the facts in `world`. */
 class FlannelHosts {
   readonly chain = retirementChain;
   readonly nodes: Record<string, string>;
@@ -56,12 +53,12 @@ class FlannelHosts {
   world: World;
   /** Hosts that restarted flanneld, in order. */
   readonly restarted: string[] = [];
-  /** Hosts whose flanneld does not come back; that do not answer a command. */
+  /** Hosts whose flanneld fails to restart (`failing`), and hosts that do not answer a command (`silent`). */
   readonly failing = new Set<string>();
   readonly silent = new Set<string>();
-  /** Hosts whose docker is restarted with flanneld all the same. */
+  /** Hosts on which docker is restarted together with flanneld, although that must not happen. */
   readonly hurt = new Set<string>();
-  /** Hosts on which commands run; how many there were at most; was a master beside another? */
+  /** The hosts that are running a command. `most` is their peak number; `mixed` is set if a master ran in parallel. */
   readonly busy = new Set<string>();
   most = 0;
   mixed = false;
@@ -79,7 +76,7 @@ class FlannelHosts {
   get session(): Session {
     return this as unknown as Session;
   }
-  /** As Preflight has it: master-3 is not over while a node's file names it, or may. */
+  /** Imitates Preflight: the retirement of master-3 stays open while a node's file may still list it. */
   get learnt(): SharedFacts {
     const isNamed = JSON.stringify(this.world.nodes).includes(m3);
     const decision = decisionToRetire({ [m3]: four[m3] ?? "" });
@@ -87,10 +84,10 @@ class FlannelHosts {
     return { ...noSharedFacts, decision: { ...decision, ledger } };
   }
   learn(): void {
-    // it is seen anew each time
+    // Nothing is stored, because `learnt` is computed each time.
   }
   forget(): void {
-    // nothing is remembered here
+    // This fake has no cache.
   }
   look(change: Change): Promise<{ world: World; change: Change }> {
     return Promise.resolve({ world: this.world, change });
@@ -120,7 +117,7 @@ class FlannelHosts {
     };
     return { name, address, ask: run, run };
   }
-  /** Ties docker to flanneld on a host, as the vendor's unit does. */
+  /** Makes docker depend on flanneld on a host, as the vendor's systemd unit does. */
   tie(name: string): void {
     const { [name]: facts } = this.world.nodes;
     if (facts === undefined || !("flanneld" in facts) || facts.flanneld === undefined) return assert.fail(name);
@@ -133,7 +130,7 @@ class FlannelHosts {
     const edit = planFlannel(this.world, change).find((step) => step.do === "edit" && step.host === name);
     this.world = worldAfter(this.world, edit ?? assert.fail(`${name} has nothing to edit`));
   }
-  /** What `restartAloneScript` says; docker was restarted where `hurt` has the host. */
+  /** Returns the output of `restartAloneScript`. It reports a docker restart if the host is in `hurt`. */
   #alone(name: string): string {
     const units = (flannelStart: number, docker: number) =>
       `Id=flanneld.service\nActiveState=active\nMainPID=${flannelStart}\n\nId=docker.service\nActiveState=active\nMainPID=${docker}\n`;
@@ -151,7 +148,7 @@ async function checked(hosts: FlannelHosts, olds: Inputs, news: Inputs): Promise
   assert.deepEqual(found?.failures ?? [], []);
   return found?.inputs as Inputs;
 }
-/** One `up`: check, diff, and the update if there is to be one. */
+/** Runs one `up`: check, diff, and then update if there is a diff. */
 async function upOnHosts(hosts: FlannelHosts, state: Inputs, news: Inputs): Promise<Inputs> {
   const inputs = await checked(hosts, state, news);
   const differs = await flannelProvider(hosts).diff?.("id", state, inputs);
@@ -178,7 +175,7 @@ beforeEach(() => {
 afterEach(() => mock.restoreAll());
 
 describe("flannel on many nodes", () => {
-  it("masters one by one, then the nodes, so many at a time; progress every ten", async () => {
+  it("updates the masters one by one, then a limited number of nodes at a time, and reports every ten hosts", async () => {
     const hosts = new FlannelHosts(25);
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(hosts.restarted.slice(0, 3), Object.keys(three));
@@ -197,7 +194,7 @@ describe("flannel on many nodes", () => {
     assert.equal(steps.length, 2 * 28);
   });
 
-  it("one whose flanneld does not come back, one that does not answer: left behind, the rest is done", async () => {
+  it("skips a node whose flanneld fails and a node that does not answer, and finishes the others", async () => {
     const hosts = new FlannelHosts(8);
     hosts.failing.add(node(1));
     hosts.silent.add(node(5));
@@ -220,7 +217,7 @@ describe("flannel on many nodes", () => {
     ]);
   });
 
-  it("the record is told of those that are left, and a record that has a gap stops the rest", async () => {
+  it("the audit record lists the skipped nodes, and a gap in the record stops the remaining steps", async () => {
     const hosts = new FlannelHosts(30);
     hosts.failing.add(node(1));
     const messages: string[] = [];
@@ -240,7 +237,7 @@ describe("flannel on many nodes", () => {
     assert.ok(full.restarted.length < 15);
   });
 
-  it("and the next `up` does them, and no others; one more has nothing to do", async () => {
+  it("the next `up` updates only the skipped nodes, and the one after that has nothing to do", async () => {
     const hosts = new FlannelHosts(8);
     hosts.failing.add(node(1));
     hosts.silent.add(node(5));
@@ -254,7 +251,7 @@ describe("flannel on many nodes", () => {
     assert.equal((await upOnHosts(hosts, next, newsOf(hosts)))["unchanged"], true);
   });
 
-  it("a node that cannot be reached at all: pending until it was asked, and the change is done", async () => {
+  it("an unreachable node stays pending until it can be queried, and does not block the change", async () => {
     const hosts = new FlannelHosts(3);
     const whole = hosts.world;
     hosts.world = unreachable(whole, node(2));
@@ -278,7 +275,7 @@ describe("flannel on many nodes", () => {
     assert.deepEqual([hosts.restarted, outs["left"], outs["pending"]], [[node(2)], {}, []]);
   });
 
-  it("a node that is declared no more is waited for no more", async () => {
+  it("a node that is no longer declared is no longer pending", async () => {
     const hosts = new FlannelHosts(3);
     hosts.world = unreachable(hosts.world, node(2));
     const state = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
@@ -288,14 +285,14 @@ describe("flannel on many nodes", () => {
     assert.deepEqual([outs["left"], outs["pending"]], [{}, []]);
   });
 
-  it("nobody leaves: a node that cannot be reached is none of our business", async () => {
+  it("an unreachable node is ignored if no host leaves", async () => {
     const hosts = new FlannelHosts(2);
     hosts.world = unreachable(hosts.world, node(1));
     const outs = (await flannelProvider(hosts).create(newsOf(hosts, four))).outs as Inputs;
     assert.deepEqual([outs["left"], outs["pending"]], [{}, []]);
   });
 
-  it("a file that was not shown, or is another since: that node is left behind, untouched", async () => {
+  it("skips a node whose file was not in the preview, or has changed since", async () => {
     const hosts = new FlannelHosts(3);
     const inputs = await checked(hosts, adopted(hosts), newsOf(hosts));
     const shown = withoutKey(inputs["files"] as Record<string, string>, `${node(1)}:${path}`);
@@ -308,7 +305,7 @@ describe("flannel on many nodes", () => {
     assert.equal((outs["pending"] as string[]).length, 4);
   });
 
-  it("a node that turns silent after its restart is asked again by the next `up`", async () => {
+  it("a node that stops answering after its restart is queried again by the next `up`", async () => {
     const hosts = new FlannelHosts(2);
     hosts.sent = (host, what) => {
       if (host === node(1) && what === "asking for flanneld")
@@ -319,7 +316,7 @@ describe("flannel on many nodes", () => {
     assert.deepEqual(outs["pending"], [`${node(1)}: ask what is left to do`]);
   });
 
-  it("one that came back meanwhile still shows what is to be done", async () => {
+  it("a node that is reachable again still shows its pending steps", async () => {
     const hosts = new FlannelHosts(2);
     const whole = hosts.world;
     hosts.world = unreachable(whole, node(1));
@@ -336,8 +333,8 @@ describe("flannel on many nodes", () => {
   });
 });
 
-describe("what is not left behind", () => {
-  it("a master: the resource fails, no node is touched, the old list stays", async () => {
+describe("failures that stop the run", () => {
+  it("if a master fails, the resource fails, no node is changed, and the state keeps the old list", async () => {
     const hosts = new FlannelHosts(4);
     hosts.failing.add(m2);
     const { message, properties } = await failure(upOnHosts(hosts, adopted(hosts), newsOf(hosts)));
@@ -350,7 +347,7 @@ describe("what is not left behind", () => {
     assert.equal((properties["pending"] as string[]).length, 1 + 2 * 4);
   });
 
-  it("a node whose docker was restarted with flanneld: no further node is begun", async () => {
+  it("if docker was restarted with flanneld on a node, no further node is started", async () => {
     const hosts = new FlannelHosts(30);
     for (const name of Object.keys(hosts.nodes)) hosts.tie(name);
     hosts.hurt.add(node(4));
@@ -363,7 +360,7 @@ describe("what is not left behind", () => {
     assert.deepEqual([outs["pending"], outs["left"], hosts.restarted.length], [[], {}, 3 + 30]);
   });
 
-  it("a master that is silent in the proof: not proved", async () => {
+  it("if a master does not answer during the verification, the resource fails", async () => {
     const hosts = new FlannelHosts(1);
     hosts.sent = (host) => {
       if (host === node(0)) hosts.world = unreachable(hosts.world, m2);
@@ -372,7 +369,7 @@ describe("what is not left behind", () => {
     assert.match(message, /^master-2\.example\.com could not be asked: /);
   });
 
-  it("the lock is lost: that is no node's fault, and no further node is begun", async () => {
+  it("if the lock is lost, no node is blamed and no further node is started", async () => {
     const hosts = new FlannelHosts(30);
     hosts.sent = (host, what) => {
       if (host === node(4) && what.startsWith("restarting")) hosts.locked = true;
@@ -385,7 +382,7 @@ describe("what is not left behind", () => {
   });
 });
 
-it("nothing new for 10 s: it is told how far it is", async () => {
+it("reports the progress after 10 s without output", async () => {
   mock.timers.enable({ apis: ["setInterval", "Date"] });
   try {
     const hosts = new FlannelHosts(2, 1);
@@ -402,7 +399,7 @@ it("nothing new for 10 s: it is told how far it is", async () => {
   }
 });
 
-it("a node is never edited twice: what was written before it was left is seen by the next look", async () => {
+it("a node is never edited twice, because the next run sees an edit that was made before the node failed", async () => {
   const hosts = new FlannelHosts(1);
   hosts.failing.add(node(0));
   const state = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));

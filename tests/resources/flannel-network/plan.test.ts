@@ -11,7 +11,7 @@ const node0 = "node-0.example.com";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("flannel on every survivor and every node, restarted where it is edited", () => {
+  it("edits the endpoints and restarts flanneld on every remaining master and every node", () => {
     const steps = planFlannel(world, change);
     assert.deepEqual(
       briefSteps(steps),
@@ -21,7 +21,7 @@ describe("retiring one of four masters", () => {
   });
 
   const stale = (service: ServiceFacts | undefined) => ({ flanneld: service && { ...service, stale: true } });
-  it("flanneld's file is edited and flanneld is older: restart", () => {
+  it("restarts a flanneld that started before its file was edited", () => {
     const all = worldAfterSteps(world, planFlannel(world, change));
     const half = withNode(
       withMaster(all, master(1), ({ flanneld }) => stale(flanneld)),
@@ -33,11 +33,11 @@ describe("retiring one of four masters", () => {
       `restart-flannel ${node0}`,
     ]);
   });
-  it("a flanneld that does not run is edited and left alone", () => {
+  it("edits the file of a stopped flanneld, and does not start it", () => {
     const off = withNode(world, node0, ({ flanneld }) => ({ flanneld: flanneld && { ...flanneld, active: false } }));
     assert.deepEqual(briefSteps(planFlannel(off, change)).slice(-2), [`restart-flannel ${master(2)}`, `edit ${node0}`]);
   });
-  it("a node without flannel has nothing to do, one that cannot be reached neither", () => {
+  it("plans nothing for a node without flannel, or for an unreachable node", () => {
     const none = withNode(world, node0, { flanneldFile: undefined, flanneld: undefined });
     for (const state of [none, unreachable(world, node0)]) assert.equal(planFlannel(state, change).length, 6);
   });

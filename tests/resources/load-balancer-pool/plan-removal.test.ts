@@ -16,7 +16,7 @@ const waiting = "# wait for the open connections to 192.168.55.21:8443, 60 s at 
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("each load balancer: one edit, one reload", () => {
+  it("plans one edit and one reload for each load balancer", () => {
     for (const [name, admin] of [
       [lb0, false],
       [lb1, true],
@@ -45,7 +45,7 @@ describe("retiring one of four masters", () => {
       assert.deepEqual(step.peers, ["192.168.55.21:8443"]);
     }
   });
-  it("UP is asked of the survivors' enabled servers only", () => {
+  it("verifies only the enabled servers of remaining masters as UP", () => {
     const more = (text: string) =>
       `${swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")}    server      other 10.0.0.9:8443 check\n`;
     const step = onlyStep(planBalancer(lb0)(withMasterConfig(world, lb0, more), change));
@@ -55,18 +55,18 @@ describe("retiring one of four masters", () => {
       ["master0", "master2"],
     );
   });
-  it("a haproxy that cannot reload is restarted, and the plan says so", () => {
+  it("restarts a haproxy that cannot reload, and shows that in the plan", () => {
     const step = onlyStep(planBalancer(lb0)(withBalancer(world, lb0, { canReload: false }), change));
     assert.equal(step.commands?.at(-2), "systemctl restart haproxy");
   });
-  it("a load balancer that is not declared has no plan", () =>
+  it("plans nothing for a load balancer that is not declared", () =>
     assert.deepEqual(planBalancer("other.example.com")(world, change), []));
 });
 
 describe("when an earlier run did some or all of the work", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the line is gone from the load balancer, and haproxy runs without it", () => {
+  it("plans nothing if the server line is gone and haproxy already runs without it", () => {
     const done = withBalancer(
       withMasterConfig(world, lb0, () => haproxyText(3, false)),
       lb0,
@@ -78,7 +78,7 @@ describe("when an earlier run did some or all of the work", () => {
     assert.equal(planBalancer(lb1)(done, change).length, 1);
   });
 
-  it("haproxy.cfg is edited and haproxy still runs the dropped server: reload", () => {
+  it("reloads haproxy if the file is edited but the removed server is still active", () => {
     const step = onlyStep(
       planBalancer(lb0)(
         withMasterConfig(world, lb0, () => haproxyText(3, false)),
@@ -91,11 +91,11 @@ describe("when an earlier run did some or all of the work", () => {
     assert.deepEqual(step.drain, []);
     assert.equal(step.up.length, 3);
   });
-  it("without statistics an edited file is taken for done", () => {
+  it("treats an edited file as done if haproxy has no statistics", () => {
     const edited = withMasterConfig(world, lb0, () => haproxyText(3, false));
     assert.deepEqual(planBalancer(lb0)(withBalancer(edited, lb0, { stats: undefined }), change), []);
   });
-  it("servers of a template are no reason to reload for ever", () => {
+  it("does not keep reloading because of servers that come from a server-template", () => {
     const template = "\nbackend apps\n    server-template app 2 apps.example.com:80 check\n";
     const edited = withBalancer(
       withMasterConfig(world, lb0, () => haproxyText(3, false) + template),
@@ -114,7 +114,7 @@ describe("when an earlier run did some or all of the work", () => {
 describe("the stats socket", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("a socket that is not admin-level, or does not answer: nothing is set at run time", () => {
+  it("sends no runtime commands if the stats socket is not admin-level or does not answer", () => {
     for (const patch of [{ admin: false }, { stats: undefined }]) {
       const state = withBalancer(world, lb1, patch);
       const step = onlyStep(planBalancer(lb1)(state, change));
@@ -129,7 +129,7 @@ describe("the stats socket", () => {
       assert.equal(restart?.commands?.[1], `${lb1}: \`disabled\` on its server lines, reload`);
     }
   });
-  it("canSetState: admin-level, one process, and the socket answers; whatever the release", () => {
+  it("canSetState needs a working admin-level socket and a single process, in any haproxy version", () => {
     const facts = (state: World) => {
       const found = state.balancers[lb1];
       return isReachable(found) ? canSetState(found) : assert.fail();

@@ -1,6 +1,6 @@
 /**
- * planBalancer beyond the plain removal of plan-removal.test.ts: several files, lost lines, names, what haproxy is told,
- * and the ways out for a restart.
+ * Tests `planBalancer` with several files, lost lines, host names, runtime commands, and taking a master out for a
+ * restart. The simple removal is tested in plan-removal.test.ts.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -49,7 +49,7 @@ const section = "backend atomic-openshift-api";
 const api = (n: number) => ({ section, server: `master${n}` });
 type Balance = Step<"balance">;
 
-/** The plan's only step; undefined when nothing is to be done. */
+/** Returns the plan's only step, or undefined if the plan is empty. */
 function stepOf(world: World, change: Change, balancer = lb0, knownLines: KnownLines = {}): Balance | undefined {
   const [step, ...more] = planBalancer(balancer, knownLines)(world, change);
   assert.deepEqual(more, []);
@@ -66,7 +66,7 @@ const factsOf = (world: World, balancer = lb0): BalancerFacts => {
 const withFiles = (world: World, ...files: readonly FileFacts[]): World =>
   withBalancer(world, lb0, { config: new HaproxyConfig(files) });
 const withText = (world: World, text: string): World => withMasterConfig(world, lb0, () => text);
-/** Another value of one setting of the load balancer. */
+/** Returns the Change with some of the load balancer's settings replaced. */
 const declared = (change: Change, more: object): Change => ({
   ...change,
   settings: {
@@ -76,11 +76,11 @@ const declared = (change: Change, more: object): Change => ({
     ),
   },
 });
-/** Without the line of master n. */
+/** Returns the configuration without the server line of master n. */
 const lacking = (n: number, text = haproxyText(4, false)): string =>
   text.replace(new RegExp(` {4}server {6}master${n} .*\n`), "");
 
-describe("several files", () => {
+describe("a configuration in several files", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const console_ = "backend console\n    server master0 192.168.55.8:8443\n    server master3 192.168.55.21:8443\n";
   const pools = fileFactsOf("/etc/haproxy/conf.d/20 pools.cfg", haproxyText(4, false));
@@ -88,7 +88,7 @@ describe("several files", () => {
   const global = fileFactsOf("/etc/haproxy/haproxy.cfg", "global\n    maxconn 20000\n");
   const state = withFiles(world, global, pools, more);
 
-  it("one step edits those that hold the host, and no other", () => {
+  it("one step edits only the files that list the host", () => {
     const step = planned(state, change);
     assert.deepEqual(
       step.edits.map(({ before, after: text }) => [before, text]),
@@ -101,7 +101,7 @@ describe("several files", () => {
     assert.deepEqual(step.up, [api(0), { section: "backend console", server: "master0" }, api(1), api(2)]);
     assert.equal(step.on, factsOf(state));
   });
-  it("the check is the unit's own, with every file and its words", () => {
+  it("the configuration check uses the systemd unit's own files and arguments", () => {
     const facts = factsOf(withBalancer(state, lb0, { program: "/opt/h/haproxy", options: ["-C", "/etc/my haproxy"] }));
     assert.equal(
       checkCommand(facts),
@@ -115,7 +115,8 @@ describe("several files", () => {
       planned(state, change).commands?.some((command) => command.includes("'/etc/haproxy/conf.d/20 pools.cfg'")),
     );
   });
-  it("done, nothing is left", () => assert.equal(stepOf(worldAfter(state, planned(state, change)), change), undefined));
+  it("the plan is empty after the step", () =>
+    assert.equal(stepOf(worldAfter(state, planned(state, change)), change), undefined));
   it("a section that would be empty is refused with its file and line", () => {
     const alone = fileFactsOf(more.path, "backend console\n    server master3 192.168.55.21:8443\n");
     assert.throws(() => stepOf(withFiles(world, pools, alone), change), {
@@ -126,13 +127,13 @@ describe("several files", () => {
   });
 });
 
-describe("a line that a master which stays has lost", () => {
+describe("a lost server line of a remaining master", () => {
   const { world, change } = removalPlanOf(4, []);
   const leaves = removalPlanOf(4, [3]).change;
   const knownLines = rememberedLines(world, change, lb0, {});
   const lost = withText(world, lacking(2));
 
-  it("comes back as the same bytes, by an edit and a reload", () => {
+  it("is restored byte for byte by an edit and a reload", () => {
     const step = planned(lost, change, lb0, knownLines);
     assert.deepEqual(
       step.edits.map(({ after: text }) => text),
@@ -146,7 +147,7 @@ describe("a line that a master which stays has lost", () => {
     assert.deepEqual(step.commands, [checkCommand(factsOf(lost)), "systemctl reload haproxy"]);
     assert.equal(stepOf(worldAfter(lost, step), change, lb0, knownLines), undefined);
   });
-  it("with what somebody had written on it, and a comment around it", () => {
+  it("is restored with its custom options and a neighbouring comment", () => {
     const withLine = (text: string) =>
       swap(
         text,
@@ -158,7 +159,7 @@ describe("a line that a master which stays has lost", () => {
     const gone = withMasterConfig(before, lb0, (text) => text.replace(/\tserver master2.*\n/, ""));
     assert.equal(planned(gone, change, lb0, remembered).edits[0]?.after, withLine(haproxyText(4, false)));
   });
-  it("not while its API is not ready, or it cannot be asked", () => {
+  it("is not restored while the master is unreachable or its API is not ready", () => {
     const off = { readiness: { ready: false, asked: "/healthz/ready", seen: "HTTP 500" } };
     assert.equal(stepOf(withMaster(lost, master(2), off), change, lb0, knownLines), undefined);
     assert.equal(
@@ -166,11 +167,11 @@ describe("a line that a master which stays has lost", () => {
       undefined,
     );
   });
-  it("not when nothing was remembered", () => {
+  it("is not restored if no lines were stored", () => {
     assert.equal(stepOf(lost, change), undefined);
     assert.equal(stepOf(lost, change, lb0, rememberedLines(lost, change, lb0, {})), undefined);
   });
-  it("leaving and lost at once: one edit, one reload", () => {
+  it("is restored by the same edit and reload that remove a leaving master", () => {
     const step = planned(lost, leaves, lb0, rememberedLines(world, leaves, lb0, {}));
     assert.deepEqual(
       step.edits.map(({ after: text }) => text),
@@ -183,12 +184,12 @@ describe("a line that a master which stays has lost", () => {
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
     assert.equal(step.commands?.filter((command) => command.startsWith("systemctl")).length, 1);
   });
-  it("the only other server of the section may be the lost one: it is refused, not guessed", () => {
-    // what leaves is judged before what comes back
+  it("does not count as the section's other server, so removing the last listed server is refused", () => {
+    // The removal is checked before lost lines are restored.
     const two = withText(world, haproxyText(4, false).replace(/ {4}server {6}master[0-2] .*\n/g, ""));
     assert.throws(() => stepOf(two, leaves, lb0, knownLines), /no server that takes traffic/);
   });
-  it("one that leaves is not put back", () => {
+  it("is not restored for a leaving master", () => {
     const gone = withText(world, haproxyText(3, false));
     const quiet = withBalancer(gone, lb0, ({ stats }) => ({
       stats: (stats ?? []).filter(({ server }) => server !== "master3"),
@@ -200,24 +201,25 @@ describe("a line that a master which stays has lost", () => {
     const renamed = withMasterConfig(world, lb0, (text) =>
       lacking(2, text).replaceAll("atomic-openshift-api", "mgmt8443"),
     );
-    it("does not block", () => {
+    it("does not block the run", () => {
       assert.equal(stepOf(renamed, change, lb0, knownLines), undefined);
       assert.deepEqual(planned(renamed, leaves, lb0, knownLines).gone, [
         { section: "backend mgmt8443", server: "master3" },
       ]);
     });
-    it("is told, but for hosts that have lines in other sections", () =>
+    it("is reported, except for hosts that have lines in other sections", () =>
       assert.deepEqual(unrestorableLines(renamed, change, lb0, knownLines), [
         `${lb0}: backend atomic-openshift-api is no longer in /etc/haproxy/haproxy.cfg, so "server      master2 ${masterAddress(2)}:8443 check" of ${master(2)} has no place; put it back by hand`,
       ]));
-    it("of a load balancer that cannot be asked nothing is told", () =>
+    it("is not reported if the load balancer is unreachable", () =>
       assert.deepEqual(
         unrestorableLines({ ...world, balancers: { [lb0]: { unreachable: "x" } } }, change, lb0, knownLines),
         [],
       ));
-    it("nor of one that has all", () => assert.deepEqual(unrestorableLines(world, change, lb0, knownLines), []));
+    it("is not reported if the load balancer has all its lines", () =>
+      assert.deepEqual(unrestorableLines(world, change, lb0, knownLines), []));
   });
-  it("a line whose name now belongs to another host comes back under a free name, which is verified UP", () => {
+  it("is restored under a free name and verified UP if its name now belongs to another host", () => {
     const taken = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.13:8443", "192.168.55.99:8443"));
     const { edits, up } = planned(taken, change, lb0, knownLines);
     assert.match(edits[0]?.after ?? "", /server +master4 192\.168\.55\.13:8443 check/);
@@ -225,8 +227,8 @@ describe("a line that a master which stays has lost", () => {
     assert.deepEqual(unrestorableLines(taken, change, lb0, knownLines), []);
   });
 
-  describe("what is remembered", () => {
-    it("a server line as it is, a line near one as a hash, and no line far from one", () => {
+  describe("the lines that are stored in the state", () => {
+    it("stores server lines as text, neighbouring lines as hashes, and no other lines", () => {
       const [first, ...others] = Object.entries(knownLines);
       const [of, text] = first ?? assert.fail();
       assert.deepEqual([of, others], ["/etc/haproxy/haproxy.cfg backend atomic-openshift-api", []]);
@@ -235,35 +237,35 @@ describe("a line that a master which stays has lost", () => {
       const [lines = ""] = Object.values(rememberedLines(far, change, lb0, {}));
       assert.match(lines, /master3 192\.168\.55\.21:8443 check(?:\n~[0-9a-f]{4}){3}$/);
     });
-    it("as long as a line is lost, the place where it stood", () =>
+    it("keeps the position of a lost line", () =>
       assert.equal(rememberedLines(lost, change, lb0, knownLines), knownLines));
-    it("what was there before, of a file that cannot be read or understood", () => {
+    it("keeps the previous lines if the file cannot be read or parsed", () => {
       assert.equal(rememberedLines(withFiles(world), change, lb0, knownLines), knownLines);
       const odd = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.8:8443", "$MASTER0"));
       assert.equal(rememberedLines(odd, change, lb0, knownLines), knownLines);
       assert.equal(rememberedLines({ ...world, balancers: {} }, change, lb0, knownLines), knownLines);
     });
-    it("a new line, once all are there", () => {
+    it("stores a new line once no line is missing", () => {
       const more = withMasterConfig(world, lb0, (text) => `${text}backend b\n    server m0 192.168.55.8:8443\n`);
       assert.deepEqual(Object.keys(rememberedLines(more, change, lb0, knownLines)), [
         "/etc/haproxy/haproxy.cfg backend atomic-openshift-api",
         "/etc/haproxy/haproxy.cfg backend b",
       ]);
     });
-    it("the lines of a host that leaves, until nothing of it is left: a drain that is blocked puts them back", () => {
+    it("keeps a leaving host's lines until its retirement has finished, so that a blocked drain can restore them", () => {
       const quiet = withText(world, haproxyText(3, false));
       assert.equal(rememberedLines(quiet, leaves, lb0, knownLines), knownLines);
       const retired = withLeaving(leaves, {});
       assert.doesNotMatch(JSON.stringify(rememberedLines(quiet, retired, lb0, knownLines)), /master3/);
     });
-    it("and those that it has in sections of nobody else", () => {
+    it("keeps a leaving host's lines in sections that list no other master", () => {
       const changedWorld = withMasterConfig(world, lb0, (text) => `${text}backend b\n    server m3 192.168.55.21:80\n`);
       assert.match(JSON.stringify(rememberedLines(changedWorld, leaves, lb0, knownLines)), /backend b/);
     });
   });
 });
 
-describe("what haproxy is told", () => {
+describe("the runtime commands for haproxy", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const line = api(3);
   const plannedFor = (version: string) => {
@@ -271,30 +273,30 @@ describe("what haproxy is told", () => {
     return (["drain", "maint", "ready"] as const).map((state) => runtimeCommand(facts, line, state));
   };
   for (const version of ["1.5-dev22-1a34d57", "1.5-dev19", "1.4.27", "1.3.26"])
-    it(`${version}: disable and enable`, () =>
+    it(`${version}: uses disable and enable`, () =>
       assert.deepEqual(plannedFor(version), [
         "disable server atomic-openshift-api/master3",
         "disable server atomic-openshift-api/master3",
         "enable server atomic-openshift-api/master3",
       ]));
   for (const version of ["1.5.18", "1.5.0", "1.8.4", "1.40.1", "2.6.12-1+deb12u1", "3.0-dev5", "unknown"])
-    it(`${version}: its states`, () =>
+    it(`${version}: sets the server's state`, () =>
       assert.deepEqual(
         plannedFor(version),
         ["drain", "maint", "ready"].map((state) => `set server atomic-openshift-api/master3 state ${state}`),
       ));
-  it("and the plan shows it", () => {
+  it("the plan shows the runtime command", () => {
     const old = withBalancer(world, lb1, { version: "1.5-dev22-1a34d57" });
     assert.equal(planned(old, change, lb1).commands?.[0], "disable server atomic-openshift-api/master3");
   });
-  it("the seconds that sessions are waited for are the setting's", () =>
+  it("the wait for open sessions uses the configured number of seconds", () =>
     assert.match(planned(world, declared(change, { drain: 7 }), lb1).commands?.[1] ?? "", /, 7 s at most;/));
-  it("where nothing can be said at run time, the sessions are waited for behind the reload", () => {
+  it("without runtime commands, the wait for open sessions comes after the reload", () => {
     const kinds = (step: Balance): string[] => (step.commands ?? []).map((command) => command.replace(/ .*/, ""));
     assert.deepEqual(kinds(planned(world, change, lb1)), ["set", "#", "/usr/sbin/haproxy", "systemctl"]);
     assert.deepEqual(kinds(planned(world, change, lb0)), ["/usr/sbin/haproxy", "systemctl", "#"]);
   });
-  it("the connections that are waited for: every address and port of the lines that go", () => {
+  it("waits for the connections to every address and port of the removed lines", () => {
     const more = withMasterConfig(
       world,
       lb0,
@@ -309,46 +311,46 @@ describe("what haproxy is told", () => {
       ["[fd00::1]:8443", "10.0.0.1:8443"],
     );
   });
-  it("nbproc 2: nothing at run time, since each process has a state of its own", () => {
+  it("sends no runtime commands with nbproc 2, because each process has its own state", () => {
     const two = withMasterConfig(world, lb1, (text) => swap(text, "    daemon\n", "    daemon\n    nbproc 2\n"));
     const step = planned(two, change, lb1);
     assert.deepEqual(step.drain, []);
     assert.deepEqual(step.commands?.slice(0, 2), [checkCommand(factsOf(two, lb1)), "systemctl reload haproxy"]);
     assert.deepEqual(step.gone, [line]);
   });
-  it("restart: true restarts, and says so", () => {
+  it("`restart: true` restarts haproxy, and the plan shows that", () => {
     const step = planned(world, declared(change, { restart: true, service: "rh-haproxy18" }));
     assert.equal(step.commands?.[1], "systemctl restart rh-haproxy18");
     assert.match(step.title, /, restart rh-haproxy18, prove the others UP$/);
   });
 });
 
-describe("an edit of ours that was not loaded", () => {
+describe("an earlier edit that haproxy has not loaded", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const edited = withBalancer(withText(world, haproxyText(3, false)), lb0, { stats: undefined });
-  it("is loaded and proved, even where there are no statistics", () => {
+  it("is loaded and verified, even without statistics", () => {
     const step = planned(withBalancer(edited, lb0, { unloaded: true }), change);
     assert.deepEqual([step.edits, step.drain, step.gone], [[], [], []]);
     assert.equal(step.title, "reload haproxy: it still runs without the last edit");
     assert.deepEqual(step.up, [api(0), api(1), api(2)]);
   });
-  it("one that was needs nothing", () => assert.equal(stepOf(edited, change), undefined));
-  it("by which a lost line came back, too: nobody leaves then", () => {
+  it("needs no step once it is loaded", () => assert.equal(stepOf(edited, change), undefined));
+  it("is loaded even if no host leaves, as after restoring a lost line", () => {
     const step = planned(withBalancer(world, lb0, { unloaded: true }), changeWithout(4, []));
     assert.deepEqual([step.edits, step.gone, step.peers], [[], [], []]);
     assert.match(step.title, /it still runs without the last edit$/);
     assert.equal(stepOf(world, changeWithout(4, [])), undefined);
   });
-  it("on a load balancer that cannot be asked nothing is to be done", () =>
+  it("needs no step if the load balancer is unreachable and no host leaves", () =>
     assert.deepEqual(planBalancer(lb0)(unreachable(world, lb0), changeWithout(4, [])), []));
-  it("with its restart, where that is set", () =>
+  it("is loaded by a restart if that is configured", () =>
     assert.match(
       planned(withBalancer(edited, lb0, { unloaded: true }), declared(change, { restart: true })).title,
       /^restart haproxy: /,
     ));
 });
 
-describe("names on server lines", () => {
+describe("host names on server lines", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const named = (address: string, aliases: Readonly<Record<string, readonly string[]>>) =>
     withBalancer(
@@ -356,32 +358,32 @@ describe("names on server lines", () => {
       lb0,
       { aliases },
     );
-  it("one that leads to the leaving host alone is dropped", () => {
+  it("removes a line whose name resolves only to the leaving host", () => {
     const state = named("Console.example.com", { "console.example.com": ["192.168.55.21"] });
     const step = planned(state, change);
     assert.deepEqual(step.gone, [api(3)]);
     assert.equal(step.edits[0]?.after, haproxyText(3, false));
   });
-  it("one that leads elsewhere is not its line", () =>
+  it("keeps a line whose name resolves to another host", () =>
     assert.equal(
       stepOf(withBalancer(named("c.example.com", { "c.example.com": ["192.168.55.99"] }), lb0, { stats: [] }), change),
       undefined,
     ));
-  it("one that leads nowhere is refused: nobody can tell whose line it is", () => {
+  it("refuses a name that does not resolve, because the line's host is unknown", () => {
     for (const aliases of [{}, { "c.example.com": [] }])
       assert.throws(
         () => stepOf(named("c.example.com", aliases), change),
         /haproxy\.cfg line 26 \(backend atomic-openshift-api\) goes to c\.example\.com:8443, which does not resolve there, so it cannot be told whether it is master-3/,
       );
   });
-  it("… unless the pool's line of that host is known, it is that of a master, or another service's", () => {
+  it("accepts an unresolved name if the leaving host's line is known, or it belongs to another master or service", () => {
     const more = (line: string) => withMasterConfig(world, lb0, (text) => `${text}    server x ${line}\n`);
     for (const line of ["c.example.com:8443", "master-1.example.com:8443", "c.example.com:443"])
       assert.deepEqual(stepOf(more(line), change)?.gone, [api(3)], line);
     const alone = withMasterConfig(world, lb0, (text) => `${text}\nbackend b\n    server x c.example.com:443\n`);
     assert.deepEqual(stepOf(alone, change)?.gone, [api(3)]);
   });
-  it("one that leads to others too is refused, with file and line", () =>
+  it("refuses a name that also resolves to other hosts, and reports the file and line", () =>
     assert.throws(
       () => stepOf(named("all.example.com", { "all.example.com": ["192.168.55.8", "192.168.55.21"] }), change),
       {
@@ -391,7 +393,7 @@ describe("names on server lines", () => {
           "which resolves there to 192.168.55.8 and 192.168.55.21, master-3.example.com among them; write the addresses out, or take master-3.example.com out of that name first",
       },
     ));
-  it("one that leads to several that stay is none of its business", () => {
+  it("ignores a name that resolves to several remaining hosts", () => {
     const state = withBalancer(
       withMasterConfig(world, lb0, (text) => `${text}\nbackend all\n    server a all.example.com:8443\n`),
       lb0,
@@ -400,7 +402,7 @@ describe("names on server lines", () => {
     const step = planned(state, change);
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
   });
-  it("a host that is declared by name is found by the addresses it has there, and by other names of them", () => {
+  it("finds a host that is declared by name through its addresses on the load balancer and their other names", () => {
     const byName: Change = withLeaving(change, asMasters({ [master(3)]: "m3.example.com" }));
     const aliases = { "m3.example.com": ["192.168.55.21", "FD00::21"], "c.example.com": ["fd00:0::21"] };
     const state = withBalancer(
@@ -425,7 +427,7 @@ describe("names on server lines", () => {
   });
 });
 
-describe("only API lines go out for a restart; all lines go with the host", () => {
+describe("a restart disables only the API lines, but a retirement removes all of the host's lines", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const more = [
     "backend etcd",
@@ -439,18 +441,18 @@ describe("only API lines go out for a restart; all lines go with the host", () =
     lb1,
     (text) => text + more,
   );
-  it("dropHost takes every port", () =>
+  it("a retirement removes the lines for every port", () =>
     assert.deepEqual(planned(state, change).gone, [
       api(3),
       { section: "backend etcd", server: "e3" },
       { section: "backend any", server: "a3" },
     ]));
-  it("UP is asked of API lines", () =>
+  it("only API lines are verified as UP", () =>
     assert.deepEqual(
       planned(state, change).up.map(({ server }) => server),
       ["master0", "a0", "master1", "a1", "master2"],
     ));
-  it("drained for a restart: port 8443 and no port", () => {
+  it("a restart drains the lines with port 8443 and the lines without a port", () => {
     assert.equal(
       describeTakeOut(state, lb1, master(0), change),
       "set server atomic-openshift-api/master0 state drain; set server any/a0 state drain",
@@ -461,7 +463,7 @@ describe("only API lines go out for a restart; all lines go with the host", () =
       ["master0", "a0"],
     );
   });
-  it("without the socket its restart is tried on API lines alone", () => {
+  it("without the socket, a restart checks only the API lines for a last enabled server", () => {
     const alone = `backend etcd\n    server e0 ${masterAddress(0)}:2379 check\n`;
     assert.equal(
       describeTakeOut(
@@ -486,7 +488,7 @@ describe("only API lines go out for a restart; all lines go with the host", () =
   });
 });
 
-describe("out of service", () => {
+describe("detecting that a master is out of service", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const status = (text: string, check = "L4OK") =>
     withBalancer(world, lb0, ({ stats }) => ({
@@ -503,14 +505,14 @@ describe("out of service", () => {
     ["no check", false],
   ];
   for (const [text, out] of cases) it(text, () => assert.equal(isOutOfPool(status(text), change, lb0, master(1)), out));
-  it("`disabled` by us in the file", () => {
+  it("recognizes a line that this program disabled in the file", () => {
     const off = withMasterConfig(world, lb0, (text) =>
       swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled #openshift-masters"),
     );
     assert.equal(isOutOfPool(off, change, lb0, master(1)), true);
     assert.equal(isOutOfPool(off, change, lb0, master(0)), false);
   });
-  it("what somebody else disabled is theirs: neither taken out nor put back", () => {
+  it("neither disables nor re-enables a line that someone else disabled", () => {
     const off = withMasterConfig(status("MAINT"), lb0, (text) =>
       swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled"),
     );
@@ -520,11 +522,11 @@ describe("out of service", () => {
     assert.deepEqual([serviceEdits(lb0, facts, node, true), serviceEdits(lb0, facts, node, false)], [[], []]);
     assert.deepEqual(switchableLines(facts.config, node), []);
   });
-  it("a weight of 0 is somebody's own, and so is a port that is not the API's", () => {
+  it("ignores a line with weight 0, and a line for a port other than the API's", () => {
     const light = withMasterConfig(world, lb0, (text) =>
       swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check weight 0"),
     );
-    // haproxy shows it as DRAIN
+    // haproxy reports a server with weight 0 as DRAIN.
     const drained = withBalancer(light, lb0, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DRAIN" } : row)),
     }));
@@ -537,7 +539,7 @@ describe("out of service", () => {
     );
     assert.equal(isOutOfPool(etcd, change, lb0, master(1)), false);
   });
-  it("a killed run's master is put back before anything else", () => {
+  it("re-enables a master that a killed run left disabled before any other step", () => {
     const settled = [0, 1, 2].reduce(
       (state, n) =>
         withMaster(state, master(n), ({ files }) => ({
@@ -561,7 +563,7 @@ describe("out of service", () => {
   });
 });
 
-describe("in service", () => {
+describe("detecting that a server is UP", () => {
   const row = (status: string, check = "L7OK") => ({ backend: "b", server: "s", status, check, sessions: 0 });
   const cases: [status: string, check: string, serving: boolean][] = [
     ["UP", "L7OK", true],
@@ -581,7 +583,7 @@ describe("in service", () => {
   ];
   for (const [status, check, serving] of cases)
     it(`${status}, checked ${check || "never"}`, () => assert.equal(isServing(row(status, check)), serving));
-  it("its own row: backend and server", () => {
+  it("uses only the row with the same backend and server name", () => {
     const line = { section: "listen b", server: "s" };
     assert.equal(isServerUp([row("UP")], line), true);
     assert.equal(isServerUp([row("UP")], { ...line, server: "t" }), false);

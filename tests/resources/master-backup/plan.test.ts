@@ -8,7 +8,7 @@ import { briefSteps } from "../plan-helpers.ts";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("backups of every master, the leaving one first", () => {
+  it("backs up every master, starting with the leaving master", () => {
     const steps = planBackups(world, change);
     assert.deepEqual(
       briefSteps(steps),

@@ -1,6 +1,4 @@
-/**
- * No API restarts before the controllers are led. The host and the clock are played; the lab's tests have real leases.
- */
+/** Tests that no API restarts until the controllers have a leader, with a fake host and a fake clock. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -13,7 +11,7 @@ const { change } = removalPlanOf(4, [3]);
 const playedLeases = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 const startTime = Date.now();
 
-/** @param renews what a lease's time is now, in seconds since the start */
+/** @param renews returns a lease's current renewal time, in seconds since the start of the test */
 function contextWithLeases(renews: (name: string, now: number) => number): {
   context: StepContext;
   asked: () => number;
@@ -38,19 +36,19 @@ function contextWithLeases(renews: (name: string, now: number) => number): {
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: startTime }));
 afterEach(() => mock.timers.reset());
 
-it("renewed every 2 s: three questions at most", async () => {
+it("needs at most three queries if the leases are renewed every 2 s", async () => {
   const { context, asked } = contextWithLeases((_name, now) => now - (now % 2));
   assert.equal(await withPlayedClock(() => controllersAreLed(context, master(1))), undefined);
   assert.ok(asked() <= 4, `${asked()} questions`);
 });
 
-it("one of the three is taken over after 20 s: waited for", async () => {
+it("waits for a lease that is taken over after 20 s", async () => {
   const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" && now < 20 ? 0 : now));
   assert.equal(await withPlayedClock(() => controllersAreLed(context, master(1))), undefined);
   assert.ok(Date.now() - startTime >= 20_000);
 });
 
-it("one that nobody takes over ends it after two minutes, with what was seen", async () => {
+it("fails after two minutes if a lease is never taken over, and reports what it saw", async () => {
   const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" ? 0 : now));
   assert.match(
     await failureInNoTime(() => controllersAreLed(context, master(1))),

@@ -1,4 +1,4 @@
-/** One API's restart, on hosts and a clock that are played; the lab's tests restart real ones. */
+/** Tests the restart of one API with fake hosts and a fake clock. The lab tests restart real APIs. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import { apiManifestPath } from "../../../providers/cluster/master/restart-annotation.ts";
@@ -16,7 +16,7 @@ import { master, probed, removalPlanOf } from "../../support/world.ts";
 const { world, change } = removalPlanOf(4, [3]);
 const plannedRestarts = planMasterConfig(world, change).filter((step) => step.do === "restart-master");
 
-/** The process on the API's port, and its answer to the question for readiness. */
+/** The process that listens on the API's port, and its response to the readiness check. */
 type ApiState = readonly [pid: string, answer: string];
 const oldApi: ApiState = ["100", "ok 200"];
 const noApi: ApiState = ["", " 000"];
@@ -26,19 +26,19 @@ const newApi: ApiState = ["200", "ok 200"];
 const manifest = "kind: Pod\nmetadata:\n  name: master-api\n";
 
 class RestartedApi {
-  /** Seconds after the restart at which the API was asked for its listener. */
+  /** The times at which the listening process was queried, in seconds after the restart. */
   readonly listenerAskedAt: number[] = [];
-  /** The commands that requested a restart, and the lines that stay on the screen. */
+  /** The commands that requested a restart. */
   readonly requests: string[] = [];
   readonly shown: string[] = [];
-  /** The exit status of the manifest's replacement, or its lost answer. */
+  /** The exit status of the command that replaces the manifest, or "lost" if its result never arrives. */
   replacement: number | "lost" = 0;
   backOffs = "";
   log = "I0101 starting";
   readonly #states: readonly ApiState[];
   #restartedAt: number | undefined;
 
-  /** @param states each lasts 10 s from the restart on, and the last for ever */
+  /** @param states the API's states after the restart; each lasts 10 s, and the last one lasts forever */
   constructor(...states: ApiState[]) {
     this.#states = states;
   }
@@ -96,20 +96,20 @@ class RestartedApi {
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
 afterEach(() => mock.timers.reset());
 
-it("the old process is never taken for the new one, however ready it is", async () =>
+it("the old process is never mistaken for the new one, even if it is ready", async () =>
   assert.match(
     await failureInNoTime(() => new RestartedApi(oldApi).restart()),
     /replaces the API's pod: not so after 12\d s; last seen: the old process still listens on port 8443; check/,
   ));
 
-it("ends when a new process is ready; once that answers, nobody asks who listens", async () => {
+it("finishes when a new process is ready, and stops querying the listener once that process answers", async () => {
   const api = new RestartedApi(oldApi, noApi, startingApi, newApi);
   assert.equal(await withPlayedClock(() => api.restart()), undefined);
   assert.ok(api.seconds >= 30 && api.seconds < 33, `after ${api.seconds} s`);
   assert.equal(api.listenerAskedAt.filter((seconds) => seconds >= 20).length, 1);
 });
 
-it("a new process that ends again is missed", async () => {
+it("detects a new process that exits again", async () => {
   const api = new RestartedApi(startingApi, noApi, ["300", "ok 200"]);
   assert.equal(await withPlayedClock(() => api.restart()), undefined);
   assert.ok(api.listenerAskedAt.some((seconds) => seconds >= 20));
@@ -123,14 +123,14 @@ it("a slow start is not reported, even with an error in the log", async () => {
   assert.deepEqual([api.requests, api.shown], [["replacing"], []]);
 });
 
-it("an API that crashes is reported with its last words, and with the kubelet's wait", async () => {
+it("an API that crashes is reported with its last log lines and the kubelet's back-off", async () => {
   const api = Object.assign(slowApi(), { log: "Error: no such file", backOffs: "10s\n20s\n" });
   await withPlayedClock(() => api.restart());
   assert.equal(api.shown.length, 1);
   assert.match(api.shown.join(), /it said last: Error: no such file\n.* starts it again within 20 s/);
 });
 
-it("master-restart is used if the manifest cannot be replaced, and its back-off is no fault", async () => {
+it("master-restart is used if the manifest cannot be replaced, and its back-off is not an error", async () => {
   const api = Object.assign(slowApi(), { replacement: replaceStops.arrival.exit, backOffs: "1m20s\n" });
   await withPlayedClock(() => api.restart());
   assert.deepEqual(api.requests, ["replacing", "restarting"]);

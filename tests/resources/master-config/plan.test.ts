@@ -35,12 +35,12 @@ const { world, change } = removalPlanOf(4, [3]);
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const led = (controllers: Record<string, string>): World => withCluster(world, { controllers });
 
-describe("APIs restart", () => {
+describe("the order of the API restarts", () => {
   const restarts = (state: World) =>
     planMasterConfig(state, change).flatMap((step) => (step.do === "restart-master" ? [step] : []));
   const order = (state: World): string[] => restarts(state).map(({ host }) => host);
 
-  it("first where no controllers lead, last where most do", () => {
+  it("masters without controller leases restart first, and the master with the most leases last", () => {
     assert.deepEqual(
       order(
         led({
@@ -56,7 +56,7 @@ describe("APIs restart", () => {
       ["", "", "after the others, since its controllers lead: kube-scheduler"],
     );
   });
-  it("as they are declared, where nobody knows who leads, or one that leaves does: that is told", () => {
+  it("the declared order is used if the leader is unknown or is leaving, and the plan says so", () => {
     const declared = [master(0), master(1), master(2)];
     for (const state of [
       { ...world, cluster: { unreachable: "no route" } },
@@ -74,13 +74,13 @@ describe("after a failure", () => {
   const out = withBalancer(world, lb1, ({ stats }) => ({
     stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "MAINT" } : row)),
   }));
-  it("a master that is out of pools is told, with what comes next", () => {
+  it("a master that is out of its pools is reported, with the next step", () => {
     assert.deepEqual(mastersOutOfPools(world, change), []);
     assert.deepEqual(mastersOutOfPools(out, change), [
       "master-1.example.com is out of the pools of lb-1.example.com: `pulumi up` puts it back once its API is ready",
     ]);
   });
-  it("a load balancer that does not answer hides none of the others", () =>
+  it("an unreachable load balancer does not hide the state of the others", () =>
     assert.equal(mastersOutOfPools(unreachable(out, lb0), change).length, 1));
 });
 
@@ -88,7 +88,7 @@ const restartCommand =
   "set the annotation openshift-masters/restarted in /etc/origin/node/pods/apiserver.yaml   # if that file cannot be edited: master-restart api";
 
 describe("retiring one of four masters", () => {
-  it("with restart: later the files are edited, nothing restarts, and it is told until it is now again", () => {
+  it("with `restart: later`, edits the files and reports the pending restarts until the setting is `now` again", () => {
     const later = { ...change, settings: { ...change.settings, restart: "later" as const } };
     const steps = planMasterConfig(world, later);
     assert.deepEqual(new Set(steps.map((step) => step.do)), new Set(["edit"]));
@@ -103,7 +103,7 @@ describe("retiring one of four masters", () => {
     );
   });
 
-  it("each survivor in its turn, who leads the controllers last: edits, then one restart out of every load balancer", () => {
+  it("edits and restarts one master at a time, outside all load balancers, with the controllers' leader last", () => {
     const steps = planMasterConfig(world, change);
     assert.deepEqual(
       briefSteps(steps),
@@ -134,7 +134,7 @@ describe("retiring one of four masters", () => {
 });
 
 describe("when an earlier run did some or all of the work", () => {
-  it("master-config edited, and everything restarted since", () => {
+  it("plans nothing if the files are edited and the APIs have restarted since then", () => {
     const done = [0, 1, 2].reduce(
       (now_, n) =>
         withMaster(
@@ -168,11 +168,11 @@ describe("when an earlier run did some or all of the work", () => {
   );
   const restarts = (state: World) =>
     planMasterConfig(state, change).map((step) => step.do === "restart-master" && step.host);
-  it("master-config is edited and the API is older: restart", () =>
+  it("restarts an API that started before its configuration was edited", () =>
     assert.deepEqual(restarts(withMaster(edited, master(1), { configChanged: startedAt + 1 })), [master(1)]));
-  it("started within the second of the edit counts as older", () =>
+  it("restarts an API that started in the same second as the edit", () =>
     assert.deepEqual(restarts(withMaster(edited, master(1), { configChanged: startedAt })), [master(1)]));
-  it("the API is restarted and the controllers are older: they never speak to etcd, and go on", () =>
+  it("does not restart controllers that are older than the edit, because they never connect to etcd", () =>
     assert.deepEqual(
       restarts(
         withMaster(edited, master(2), {
@@ -185,7 +185,7 @@ describe("when an earlier run did some or all of the work", () => {
       ),
       [],
     ));
-  it("the only master left is restarted in its pools, and put back into them first", () => {
+  it("re-enables the only remaining master in its pools first, and restarts it without taking it out", () => {
     const { world: two, change: last } = removalPlanOf(2, [1]);
     const out = withMasterConfig(two, lb0, (text) =>
       swap(text, "192.168.55.8:8443 check", "192.168.55.8:8443 check disabled #openshift-masters"),
@@ -202,19 +202,19 @@ describe("when an earlier run did some or all of the work", () => {
     assert.deepEqual(restart.balancers, []);
     assert.deepEqual(restart.commands, [restartCommand]);
   });
-  it("a process of unknown age is not restarted again and again", () =>
+  it("does not keep restarting a process whose start time is unknown", () =>
     assert.deepEqual(
       restarts(withMaster(edited, master(2), { configChanged: probedAt, listeners: [{ port: 8443, since: 0 }] })),
       [],
     ));
-  it("only master.env names it: edit and restart", () => {
+  it("edits and restarts a master on which only master.env still lists the leaving host", () => {
     const env = withFile(edited, master(0), "masterEnv", () => masterEnvText(4));
     assert.deepEqual(briefSteps(planMasterConfig(env, change)), [`edit ${master(0)}`, `restart-master ${master(0)}`]);
   });
 
   const putBack = (state: World) =>
     planMasterConfig(state, change).map((step) => step.do === "put-back" && [step.host, step.balancer, step.node.name]);
-  it("a server that was left disabled in the file: put back", () =>
+  it("re-enables a server that an earlier run left disabled in the file", () =>
     assert.deepEqual(
       putBack(
         withMasterConfig(edited, lb0, (text) =>
@@ -228,7 +228,7 @@ describe("when an earlier run did some or all of the work", () => {
       [[lb0, lb0, master(1)]],
     ));
   for (const status of ["MAINT", "DRAIN", "MAINT (via api/x)"])
-    it(`a server that was left in ${status}: put back`, () =>
+    it(`re-enables a server that was left in ${status}`, () =>
       assert.deepEqual(
         putBack(
           withBalancer(edited, lb1, ({ stats }) => ({
@@ -237,14 +237,14 @@ describe("when an earlier run did some or all of the work", () => {
         ),
         [[lb1, lb1, master(2)]],
       ));
-  it("a server that is DOWN is not put back: that is for Preflight", () =>
+  it("does not re-enable a server that is DOWN, because Preflight handles that", () =>
     assert.deepEqual(
       putBack(
         withBalancer(edited, lb1, ({ stats }) => ({ stats: (stats ?? []).map((row) => ({ ...row, status: "DOWN" })) })),
       ),
       [],
     ));
-  it("the leaving one's server in MAINT is nobody's to put back", () =>
+  it("does not re-enable the leaving master's server in MAINT", () =>
     assert.deepEqual(
       putBack(
         withBalancer(edited, lb1, ({ stats }) => ({
@@ -253,7 +253,7 @@ describe("when an earlier run did some or all of the work", () => {
       ),
       [],
     ));
-  it("a host that is restarted anyway is put back by that", () =>
+  it("needs no separate step to re-enable a master that is restarted anyway", () =>
     assert.equal(
       planMasterConfig(
         withMasterConfig(world, lb0, (text) =>

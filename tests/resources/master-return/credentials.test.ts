@@ -1,4 +1,4 @@
-/** Which credentials are taken from which archive; the archives are tar's own. */
+/** Tests which credentials are restored from which archive. The archives are created by the real tar. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -34,7 +34,7 @@ cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
   return archive;
 }
 
-/** On a host that has only a.key left. */
+/** Finds the missing credentials of a host that has only a.key left. */
 async function missingOn(name: string, isLinked = false): ReturnType<typeof lookAtCredentials> {
   const tree = new CredentialTree({ "/etc/origin/master/a.key": "secret\n" });
   if (isLinked) {
@@ -50,7 +50,7 @@ async function missingOn(name: string, isLinked = false): ReturnType<typeof look
   }
 }
 
-test("what is missing comes from the newest whole archive of that machine, a hard link as a file", async () => {
+test("missing files come from the machine's newest intact archive, and a hard link is restored as a file", async () => {
   const name = master(3);
   await archived(name, 2023);
   const archive = await archived(name, 2024);
@@ -66,7 +66,7 @@ test("what is missing comes from the newest whole archive of that machine, a har
   );
 });
 
-test("without an archive, or with an altered one, the reason is told", async () => {
+test("reports the reason if the archive is missing or altered", async () => {
   const name = master(4);
   assert.match(
     JSON.stringify(await missingOn(name)),

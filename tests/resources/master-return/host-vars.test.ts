@@ -1,4 +1,4 @@
-/** Variables that a retirement moved aside come back with the master's lines. */
+/** Tests that the host variables which a retirement moved aside are restored with the master's inventory lines. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +13,7 @@ import { restoreHostVars } from "../../../providers/resources/ansible-inventory/
 import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
 import { changeWithout, healthyWorld, inventoryText, master, masterAddress } from "../../support/world.ts";
 
-test("the newest are moved back, and those of other hosts stay aside", async (t) => {
+test("the newest variables are moved back, and the variables of other hosts are left alone", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "host-vars-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = `${master(3)}.yml`;

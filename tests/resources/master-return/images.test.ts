@@ -1,4 +1,4 @@
-/** Which images a new machine needs, and the commands that pull them. */
+/** Tests which images a new machine needs, and the commands that pull them. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { collectLacks } from "../../../providers/backup/new-machine/collect-prerequisites.ts";
@@ -23,7 +23,7 @@ const peer = hostThatSays({
   digests: probed({ 0: `mirror/cp@${digest}\nr:5000/cp@${digest}\n`, 1: `docker.io/openshift/node@${digest}\n` }),
 });
 
-it("the static pods', the DaemonSets' and the sandbox's image are pulled by digest, or else by tag", async () => {
+it("the images of the static pods, DaemonSets and sandbox are pulled by digest if possible, otherwise by tag", async () => {
   const { lacks, notes } = await collectLacks(machine("docker", "r/pod:v3.11.0"), [hostThatSays({}), peer], archived);
   assert.deepEqual(lacks.images, [
     `docker pull r:5000/cp@${digest} && docker tag r:5000/cp@${digest} r:5000/cp:v3.11`,
@@ -41,7 +41,7 @@ it("CRI-O gets an image by digest through skopeo", async () => {
   ]);
 });
 
-it("if no master lists its images, that is a note", async () => {
+it("adds a note if no master lists its images", async () => {
   const { lacks, notes } = await collectLacks(machine("docker", "", "r:5000/cp:v3.11\n"), [hostThatSays({})], archived);
   assert.deepEqual([lacks.images, notes], [[], ["the pod and node images of new could not be checked: no answer"]]);
 });

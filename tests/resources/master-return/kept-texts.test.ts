@@ -1,4 +1,4 @@
-/** The copies that retirements keep: which are read, and how a file is made of them again. */
+/** Tests which of the file copies kept by retirements are read, and how a file is restored from them. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { keptTexts, keptTextsProbe } from "../../../providers/cluster/host/kept-
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { undoByCopy } from "../../../providers/engine/model/joining.ts";
 
-test("copies that name the host are read once each, the newest text first, beside the file that a link leads to", (t) => {
+test("reads each copy that mentions the host once, newest first, from the folder of the link's target", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "kept texts-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const [path, link] = [join(folder, "a.cfg"), join(folder, "link")];
@@ -36,7 +36,7 @@ test("copies that name the host are read once each, the newest text first, besid
 
 const without = (text: string): string => text.replace(/^.*HOST.*(?:\n|$)/gm, "");
 
-test("an unchanged file comes back byte for byte; a changed one keeps every change", () => {
+test("an unchanged file is restored byte for byte, and a changed file keeps every change", () => {
   const lines = fc.array(fc.constantFrom("a\n", "b\r\n", "\n", "# c\n", "  HOST 1\n", "HOST 2 # d\n"), {
     maxLength: 12,
   });
@@ -51,7 +51,7 @@ test("an unchanged file comes back byte for byte; a changed one keeps every chan
   );
 });
 
-test("a line goes back between its neighbours, and never in twice", () => {
+test("a line is restored between its former neighbours, and is never duplicated", () => {
   assert.equal(undoByCopy("new\na\nb\n", ["a\nHOST\nb\n"], without), "new\na\nHOST\nb\n");
   assert.equal(undoByCopy("HOST\na\nb\n", ["a\nHOST\nb\n"], without), "HOST\na\nb\n");
 });

@@ -1,4 +1,4 @@
-/** The steps that touch the SDN, NetworkManager, ports and DNS, carried out on played hosts. */
+/** Tests the steps for the SDN, NetworkManager, ports and DNS on fake hosts. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -22,7 +22,7 @@ afterEach(() => mock.timers.reset());
 
 const sdn = { name: master(3), through: master(0) };
 
-/** @param answers by a part of what a command is for; the last answer of each list repeats */
+/** @param answers the responses, keyed by part of a command's description; the last one in each list repeats */
 function play(answers: Record<string, (string | Error)[]>) {
   const [sent, notes]: [string[], string[]] = [[], []];
   const ask = (_script: string, { what }: CommandOptions) => {
@@ -59,7 +59,7 @@ describe("the CNI file", () => {
 });
 
 describe("the wait for the network", () => {
-  it("ends once the pod is ready and has written the file", async () => {
+  it("finishes once the pod is ready and has written the CNI file", async () => {
     const files = ["", "", "yes\n"];
     const { context } = play({ pods: [pods(pod(0)), pods(pod(3, "False")), pods(pod(3))], "CNI file": files });
     assert.equal(await withPlayedClock(() => awaitNetwork(context, sdn)), undefined);
@@ -77,7 +77,7 @@ describe("the wait for the network", () => {
       assert.match(await failureInNoTime(() => awaitNetworkBeforeApi(context, sdn)), says);
     });
 
-  it("does not hold back an API that its own kubelet needs", async () => {
+  it("does not delay an API that the host's own kubelet needs", async () => {
     const { context } = play({ kubelet: [""], pods: [pods(pod(0))] });
     assert.equal(await withPlayedClock(() => awaitNetworkBeforeApi(context, sdn)), undefined);
   });
@@ -119,16 +119,16 @@ describe("ports and DNS", () => {
     return notes.join("\n");
   };
 
-  it("a blocked port is a note; one where nothing listens is not", async () =>
+  it("a blocked port causes a note, but a port where nothing listens does not", async () =>
     assert.match(
       await notesAfter("10250 shut\n8444 open\n8053 free\n", ["resolved"]),
       /^\S+ cannot reach port 10250 .*$/,
     ));
 
-  it("a check that fails is a note too", async () =>
+  it("a check that fails causes a note", async () =>
     assert.match(await notesAfter(failure("unknown"), ["resolved"]), /could not be checked/));
 
-  it("a name counts only if it resolves on the other master", async () => {
+  it("a DNS failure is reported only if the name resolves on the other master", async () => {
     assert.match(await notesAfter("", ["resolved", "unresolved"]), /resolves on master-0\S+, but not on master-3/);
     assert.equal(await notesAfter("", ["unresolved"]), "");
   });

@@ -1,4 +1,4 @@
-/** An empty machine and a master's archive: tar's own archives, put back through a throw-away sshd below a folder. */
+/** Tests restoring a master's real tar archive on an empty machine, which is a folder behind a temporary sshd. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -79,7 +79,7 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
   return archive;
 }
 
-/** On a machine that has no file, no package of OpenShift and no image. */
+/** Collects the facts of a machine that has no files, no OpenShift packages and no images. */
 function seenOn(name: string, hasMultipathConf = false): Promise<MachineSeen> {
   const own = `file 600 0 0 ${"0".repeat(64)}`;
   const files = (list: Buffer): string =>
@@ -103,7 +103,7 @@ async function archiveFor(name: string, hasMultipathConf = false): Promise<Maste
 }
 
 describe("the archive", () => {
-  it("is the newest whole one; the machine is judged by what it will have", async () => {
+  it("is the newest intact one, and the machine's facts are computed as if it were restored", async () => {
     await archived("a", 2023);
     const newest = await archived("a", 2024);
     appendFileSync(await archived("a", 2025), "altered");
@@ -120,7 +120,7 @@ describe("the archive", () => {
     assert.equal(facts.trust.openshift[1], sha256OfText(pem));
   });
 
-  it("is not one with a damaged manifest or a future date, and both are named", async () => {
+  it("is not one with a damaged manifest or a future date, and both are reported", async () => {
     const whole = await archived("d", 2024);
     writeFileSync(manifestPath(await archived("d", 2025)), '{"host":');
     await archived("d", 2999);
@@ -132,7 +132,7 @@ describe("the archive", () => {
     );
   });
 
-  it("of an earlier release works, and a note lists what it did not save", async () => {
+  it("of an earlier release works, and a note lists what it lacks", async () => {
     await archived("e", 2024);
     assert.match(
       String((await archiveFor("e")).notes),
@@ -167,13 +167,13 @@ describe("the archive", () => {
     ],
   ];
   for (const [name, more, says] of cases)
-    it(`will not do: ${name}`, async () => {
+    it(`is rejected: ${name}`, async () => {
       if (more !== undefined) await archived(name, 2025, more);
       assert.match(JSON.stringify((await seenOn(name)).archive), says);
     });
 });
 
-describe("putting it back", () => {
+describe("restoring the archive", () => {
   const listing = "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd";
 
   async function emptyMachine(name: string) {
@@ -187,7 +187,7 @@ describe("putting it back", () => {
     return { root, unpack: (id: string) => unpackMaster(host, due, { settings, machine: id, run: "1-a", root }) };
   }
 
-  it("gives modes and links, the manifests disabled, and nothing of the old hardware or the SDN; twice is the same", async () => {
+  it("restores modes and links, disables the manifests, omits hardware and SDN state, and is safe to repeat", async () => {
     const { root, unpack } = await emptyMachine("b");
     await unpack(machine);
     const first = shell(listing, root);
@@ -221,7 +221,7 @@ describe("putting it back", () => {
     assert.equal(shell(listing, root), first);
   });
 
-  it("another machine gets nothing", async () => {
+  it("writes nothing to a machine with a different id", async () => {
     const { root, unpack } = await emptyMachine("c");
     await assert.rejects(unpack("f".repeat(32)), /gets no files: its machine id is 0123/);
     assert.equal(shell("ls etc", root), "machine-id\nsysconfig\n");
@@ -262,7 +262,7 @@ describe("packages and images", () => {
       ["r/a:1", "r/b:1"],
     );
 
-  it("OpenShift's in the same version, what it calls in any; the rest is only told", () => {
+  it("needs the same OpenShift version and any version of its dependencies, and only reports other packages", () => {
     const tools = `rpm() { printf '%s\\n' atomic-openshift-node-3.11.43-1.git.0.el7.x86_64 docker-1.13.1-209.el7.x86_64; }
 docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
     const listed =
@@ -275,7 +275,7 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
     });
   });
 
-  it("cri-o is asked where it runs, and dpkg where rpm has nothing", () => {
+  it("queries cri-o if it is running, and dpkg if rpm lists nothing", () => {
     const { packages, tool, images } = lacksOn(
       `rpm() { :; }; crictl() { [ "$2" = r/b:1 ]; }; systemctl() { :; }; echo 'pause_image = "r/pause:1"' >crio.conf`,
       "cri-o\t1.11\ndash\t0.1\n",
@@ -283,10 +283,10 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
     assert.deepEqual([packages, tool, images], ["apt-get install cri-o", "crictl", ["r/a:1", "r/pause:1"]]);
   });
 
-  it("an answer that was cut off is none", () => assert.throws(() => parseMissing("", "", []), /did not list/));
+  it("rejects truncated output", () => assert.throws(() => parseMissing("", "", []), /did not list/));
 });
 
-it("a port that answers is told from one that is free", async () => {
+it("distinguishes a port that accepts connections from a free port", async () => {
   const server = createServer((socket) => socket.destroy());
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as { port: number };

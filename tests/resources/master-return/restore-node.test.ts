@@ -1,4 +1,4 @@
-/** The last step on a returning master's Node, carried out on a played cluster. */
+/** Tests the step that restores a returning master's Node, on a fake cluster. */
 import assert from "node:assert/strict";
 import { it, mock } from "node:test";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";

@@ -1,4 +1,4 @@
-/** Credentials on a tree of files are archived, destroyed and put back by the real scripts, as root. */
+/** Tests that the real scripts, run as root, archive, destroy and restore the credentials in a file tree. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -59,7 +59,7 @@ beforeEach(() => {
 });
 afterEach(() => tree.remove());
 
-/** Archives and destroys. @returns the archived paths, and the two halves of a return */
+/** Archives and destroys the credentials. Returns the archived paths, and functions for the two phases of a return. */
 async function retire(shell = "dash") {
   const host = tree.remote(shell);
   const said: string[] = [];
@@ -116,7 +116,7 @@ const changes: Readonly<Record<string, () => void>> = {
   "the kubeconfig is a link": () => symlinkSync("../../../etc/config", tree.path(ops)),
 };
 for (const [what, make] of Object.entries(changes))
-  test(`the return goes on without a kubeconfig if ${what}`, async () => {
+  test(`the return continues without a kubeconfig if ${what}`, async () => {
     const { look, restore, said } = await retire();
     const planned = (await look())?.paths ?? assert.fail();
     make();

@@ -1,4 +1,4 @@
-/** A drain over a real sshd: it ends with the connection, and with whoever wanted it. */
+/** Tests over a real sshd that a drain stops when its connection is lost or its caller cancels it. */
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -36,7 +36,7 @@ const until = async (holds: () => boolean): Promise<void> => {
 };
 const isThere = (pid: number): boolean => existsSync(`/proc/${pid}`);
 
-/** Begins a drain that takes so long; gives its process over there. */
+/** Starts a drain that takes the given number of seconds, and returns its remote process. */
 async function beginDrain(seconds: number) {
   writeFileSync(join(sshd.folder, "seconds"), String(seconds));
   writeFileSync(pidFile, "");
@@ -55,18 +55,18 @@ async function beginDrain(seconds: number) {
 }
 
 describe("a drain over ssh", () => {
-  it("comes to its end while our input is still open", async () => {
+  it("finishes while its standard input is still open", async () => {
     const { ended, pid } = await beginDrain(0.3);
     assert.equal(((await ended) as { code: number }).code, 0);
     assert.equal(isThere(pid), false);
   });
-  it("ends when we say so", async () => {
+  it("stops when the caller closes its standard input", async () => {
     const { alive, ended, pid } = await beginDrain(60);
     alive.end();
     assert.equal(((await ended) as { code: number }).code, 143);
     assert.equal(isThere(pid), false);
   });
-  it("ends over there when the connection is lost, and how far it came is unknown here", async () => {
+  it("stops on the host if the connection is lost, and its outcome is reported as unknown", async () => {
     const { ended, pid } = await beginDrain(60);
     assert.equal(isThere(pid), true);
     sshd.cutConnections();

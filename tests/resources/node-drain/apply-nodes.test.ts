@@ -1,4 +1,4 @@
-/** The drains of several nodes as they are carried out, on a played cluster with a played clock. */
+/** Tests the drains of several nodes on a fake cluster with a fake clock. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
@@ -18,13 +18,13 @@ import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
 import { workerAddresses, worldWithWorkers } from "../../support/nodes-world.ts";
 import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
 
-/** Drains take 5 s, those of `blocked` their whole time. */
+/** A fake cluster. A drain takes 5 s, or runs until its timeout if the node is in `blocked`. */
 class PlayedNodes {
   readonly told: string[] = [];
   readonly drained = new Set<string>();
   readonly cordoned = new Set<string>();
   blocked: readonly string[] = [];
-  /** The rows of `workloadProbe`, behind `row&namespace=`. */
+  /** The rows that `workloadProbe` prints, without the prefix `row&namespace=`. */
   rows: () => string[] = () =>
     ["node-3", "node-4"].map((node) => `demo&owner=ReplicationController+web&node=${node}&is=Ready+True+`);
 
@@ -65,7 +65,7 @@ class PlayedNodes {
     });
   }
 
-  /** Plans for the cluster of `worldWithWorkers`, and carries that out. */
+  /** Plans the drains for the cluster of `worldWithWorkers`, and applies them. */
   retire(names: readonly string[], drain: Partial<Settings["drain"]> = {}): Promise<void> {
     const base = changeWithout(4, []);
     const change: Change = withNodesLeaving(
@@ -105,13 +105,13 @@ afterEach(() => mock.timers.reset());
 const drainsTold = (): string[] => played.told.filter((what) => what.startsWith("drain"));
 
 describe("the drains of several nodes", () => {
-  it("run beside each other within a wave, and the next wave waits", async () => {
+  it("run in parallel within a wave, and the next wave waits", async () => {
     assert.equal(await withPlayedClock(() => played.retire(["node-1", "node-2", "node-3"], { atOnce: 3 })), undefined);
     assert.deepEqual(drainsTold().slice(0, 2), ["draining node-1", "draining node-3"]);
     assert.deepEqual(drainsTold().slice(4), ["draining node-2", "drained node-2"]);
   });
 
-  it("go on behind one that is blocked, and then say how far they came", async () => {
+  it("continue after a blocked drain, and then report which nodes are drained", async () => {
     played.blocked = ["node-1"];
     const message = await failureInNoTime(() => played.retire(["infra-1", "node-1", "node-3"]));
     assert.deepEqual([...played.drained], ["infra-1", "node-3"]);
@@ -122,7 +122,7 @@ describe("the drains of several nodes", () => {
     assert.ok(played.cordoned.has("node-1") && !played.told.some((what) => what.startsWith("scale")));
   });
 
-  it("make a blocked node schedulable again with put-back, once no other is drained any more", async () => {
+  it("uncordon a blocked node with put-back, after all other drains have finished", async () => {
     played.blocked = ["node-1"];
     assert.match(
       await failureInNoTime(() => played.retire(["node-1", "node-3"], { blocked: "put-back" })),
@@ -131,7 +131,7 @@ describe("the drains of several nodes", () => {
     assert.deepEqual(played.told.slice(-2), ["drained node-3", "making node-1 schedulable again"]);
   });
 
-  it("leave an application its last pod while the one that moved is not ready", async () => {
+  it("do not evict an application's last pod until its previously evicted pod is ready", async () => {
     played.rows = () => ["demo&owner=ReplicationController+web&is=Ready+True+", "demo&owner=ReplicationController+web"];
     const message = await failureInNoTime(() => played.retire(["node-1", "node-2"]));
     assert.match(message, /not drained: node-2\.\n.*\n.*demo\/web has 1 of 2 ready/);
@@ -139,10 +139,10 @@ describe("the drains of several nodes", () => {
   });
 });
 
-describe("a router without a host", () => {
+describe("a router pod that has no host left", () => {
   const router = "default&owner=ReplicationController+router-1&config=router&label=router+router";
 
-  it("is scaled away once the scheduler has given it up", async () => {
+  it("is removed by scaling down once the scheduler cannot place it", async () => {
     let asked = 0;
     played.rows = () => {
       const second = (asked += 1) < 3 ? router : `${router}&is=PodScheduled+False+Unschedulable`;
@@ -153,7 +153,7 @@ describe("a router without a host", () => {
     assert.equal(asked, 4);
   });
 
-  it("stays if it has found one after all", async () => {
+  it("is kept if the scheduler finds a host for it", async () => {
     played.rows = () => [`${router}&node=infra-0`, `${router}&node=${master(0)}`];
     assert.equal(await withPlayedClock(() => played.retire(["infra-1"])), undefined);
     assert.equal(played.told.at(-1), "drained infra-1");

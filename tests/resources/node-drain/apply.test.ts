@@ -1,7 +1,6 @@
 /**
- * A drain as it is carried out, on hosts that are played: the cluster is a list of pods, and oc does with them what
- * kubectl 1.24 does. The clock is played too. The lab's tests have the real cluster; the script itself is run in
- * tests/cluster/api/drain-script.test.ts.
+ * Tests a drain with fake hosts and a fake clock. The cluster is a list of pods, and `oc` behaves like kubectl 1.24.
+ * The lab tests use a real cluster, and tests/cluster/api/drain-script.test.ts runs the script itself.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -47,29 +46,29 @@ There are pending pods in node "${node}" when an error occurred: error when evic
 pod/web-1
 `;
 
-/** The cluster and its load balancers, and every word that is told to them. */
+/** A fake cluster with load balancers, which records every command that it receives. */
 class Played {
   left = pods.web1 + pods.sdn;
   cordoned = false;
   allowed = 0;
-  /** `namespace|name` of further budgets. */
+  /** Additional PDBs, as `namespace|name`. */
   budgets = ["demo|web"];
   readonly files = new Map([lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]));
   readonly told: string[] = [];
   readonly said: string[] = [];
   apiReady = true;
-  /** The controllers of the leaving master: whether they run, and whether they do once their manifest is back. */
+  /** Whether the leaving master's controllers are running, and whether they start once their manifest is back. */
   controllers = { run: false, start: true };
-  /** What `oc adm drain` does, given what ends its input. */
+  /** The behaviour of `oc adm drain`. `ended` resolves when its standard input is closed. */
   drains: (ended: Promise<void>) => Promise<{ code: number; stdout: string }> = () => this.blocked();
-  /** pulumi is gone; the lock is lost. */
+  /** Simulates that Pulumi has exited or the lock is lost. */
   dead = false;
-  /** What is left after a deletion of finished pods. */
+  /** Returns the pods that remain after finished pods are deleted. */
   deletes: (script: string) => string = () => this.left;
-  /** What a load balancer does with a reload. */
+  /** The result of reloading a load balancer. */
   reload: (lb: string) => { code: number; stdout: string } = () => ({ code: 0, stdout: "" });
 
-  /** Seconds pass, and nothing else. */
+  /** Simulates a blocked drain: time passes, and no pod is evicted. */
   async blocked(seconds = 303): Promise<{ code: number; stdout: string }> {
     await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
     return { code: 1, stdout: timedOut };
@@ -180,7 +179,7 @@ const withBlockedDrain = (blocked: "leave" | "put-back"): Change => ({
   ...change,
   settings: { ...change.settings, drain: { atOnce: 1, timeout: 300, blocked } },
 });
-/** As NodeDrain does it: everything that is planned, in its order. */
+/** Applies all planned steps in order, as NodeDrain does. */
 async function carriedOut(played: Played, of: Change): Promise<void> {
   for (const step of planDrain(played.world, of)) {
     if (step.do === "cordon") await cordonNode(played.context(of), step);
@@ -200,8 +199,8 @@ beforeEach(() => {
 });
 afterEach(() => mock.timers.reset());
 
-describe("a drain that comes to its end", () => {
-  it("is proved: nothing that can be evicted is left, daemons' pods stay", async () => {
+describe("a successful drain", () => {
+  it("verifies that no evictable pod is left, and keeps DaemonSet pods", async () => {
     playedCluster.drains = () => {
       playedCluster.left = pods.sdn;
       return Promise.resolve({ code: 0, stdout: "pod/web-1 evicted\n" });
@@ -213,7 +212,7 @@ describe("a drain that comes to its end", () => {
     ]);
     assert.deepEqual(planDrain(playedCluster.world, change), []);
   });
-  it("waits for pods that take their time to end after oc has ended", async () => {
+  it("waits for pods that are still terminating after oc has exited", async () => {
     playedCluster.drains = () => {
       setTimeout(() => (playedCluster.left = pods.sdn), 20_000);
       return Promise.resolve({ code: 0, stdout: "" });
@@ -224,7 +223,7 @@ describe("a drain that comes to its end", () => {
       /nothing left to move on master-3\.example\.com: 1\d s so far, at most 60; seen: demo\/web-1/,
     );
   });
-  it("says every 15 s what is still there and why, and goes on when the budget lets it", async () => {
+  it("reports the remaining pods and the reasons every 15 s, and continues when the PDB allows it", async () => {
     playedCluster.drains = async () => {
       await new Promise((resolve) => setTimeout(resolve, 40_000));
       playedCluster.left = pods.sdn;
@@ -239,7 +238,7 @@ describe("a drain that comes to its end", () => {
   });
 });
 
-describe("pods that have ended", () => {
+describe("finished pods", () => {
   const ended = ["demo|job-1|Job||{}|Succeeded|u1|job\n", "shop|old|ReplicaSet||{}|Failed|u2|old\n"].join("");
   beforeEach(() => {
     playedCluster.drains = () => {
@@ -248,7 +247,7 @@ describe("pods that have ended", () => {
     };
   });
 
-  it("go before the drain, namespace by namespace, and that is proved", async () => {
+  it("are deleted before the drain, one namespace at a time, and the deletion is verified", async () => {
     playedCluster.left += ended;
     playedCluster.deletes = (script) =>
       playedCluster.left
@@ -260,7 +259,7 @@ describe("pods that have ended", () => {
     assert.deepEqual(playedCluster.told.slice(1), [deletion, deletion, `${master(0)}: draining ${node}`]);
     assert.doesNotMatch(playedCluster.left, /u\d/);
   });
-  it("one that does not go is named, and the drain decides", async () => {
+  it("are reported if they cannot be deleted, and the drain is still tried", async () => {
     playedCluster.left += ended;
     assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
     assert.match(
@@ -269,7 +268,7 @@ describe("pods that have ended", () => {
     );
     assert.equal(playedCluster.told.at(-1), `${master(0)}: draining ${node}`);
   });
-  it("pulumi is gone: nothing is drained", async () => {
+  it("nothing is drained if Pulumi has exited", async () => {
     playedCluster.left += ended;
     playedCluster.deletes = () => {
       playedCluster.dead = true;
@@ -277,15 +276,15 @@ describe("pods that have ended", () => {
     };
     assert.equal(await failureInNoTime(() => carriedOut(playedCluster, change)), "pulumi is gone");
   });
-  it("one that was replaced meanwhile is the drain's", async () => {
+  it("are left to the drain if they were replaced meanwhile", async () => {
     playedCluster.left += ended;
     playedCluster.deletes = () => `${pods.sdn}demo|job-1|Job|||Succeeded|u9|job\n`;
     assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
   });
 });
 
-describe("a blocked drain, where everything is left", () => {
-  it("names pod, budget and numbers, where the master stands, how to go on and how to go back; it writes nothing more", async () => {
+describe("a blocked drain without a rollback", () => {
+  it("reports the pod, the PDB, the master's state and how to continue or roll back, and changes nothing more", async () => {
     const message = await failureInNoTime(() => carriedOut(playedCluster, change));
     assert.match(
       message,
@@ -302,7 +301,7 @@ describe("a blocked drain, where everything is left", () => {
     assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
     assert.deepEqual(playedCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
   });
-  it("half drained: only what is left is named", async () => {
+  it("lists only the remaining pods after a partial drain", async () => {
     playedCluster.left = `${pods.web1}demo|web-2|ReplicaSet|||Running\n`;
     playedCluster.drains = () => {
       playedCluster.left = pods.web1;
@@ -312,7 +311,7 @@ describe("a blocked drain, where everything is left", () => {
     assert.match(message, /still there: demo\/web-1 \(/);
     assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
   });
-  it("that fails at once is not called blocked after 300 s; what oc says is escaped and bounded", async () => {
+  it("does not call an immediate failure blocked, and escapes and truncates the output of oc", async () => {
     playedCluster.budgets = ["demo|web", "demo|all"];
     playedCluster.drains = () =>
       Promise.resolve({ code: 1, stdout: `${"x\n".repeat(5000)}error: \x1b[2J${"y".repeat(5000)}\n` });
@@ -324,13 +323,13 @@ describe("a blocked drain, where everything is left", () => {
     assert.match(message, /\\x1b\[2J/);
     assert.ok(message.length < 4000, `${message.length}`);
   });
-  it("a pod that is back there, or never goes, is no success", async () => {
+  it("does not succeed if a pod comes back or never terminates", async () => {
     playedCluster.drains = () => Promise.resolve({ code: 0, stdout: "" });
     const message = await failureInNoTime(() => carriedOut(playedCluster, change));
     assert.match(message, /^draining .* failed after 6\d s; still there: demo\/web-1/);
     assert.match(message, /nothing left to move on master-3\.example\.com: not so after 6\d s/);
   });
-  it("a lost connection: what is known is asked anew and told", async () => {
+  it("queries and reports the current state after a lost connection", async () => {
     playedCluster.drains = () =>
       Promise.reject(
         new RemoteError({
@@ -344,7 +343,7 @@ describe("a blocked drain, where everything is left", () => {
     assert.match(message, /still there: demo\/web-1/);
     assert.match(message, /the connection was lost \(ECONNRESET\); how much of it was done is unknown/);
   });
-  it("a lost answer: nothing is left over there, so it was done, and nobody is told to drain again", async () => {
+  it("succeeds if the command's result was lost but no pod is left", async () => {
     playedCluster.drains = () => {
       playedCluster.left = pods.sdn;
       return Promise.reject(
@@ -363,7 +362,7 @@ describe("a blocked drain, where everything is left", () => {
     ]);
     assert.match(playedCluster.said.join("\n"), /the answer to the drain was lost .*; asking what is left on master-3/);
   });
-  it("pulumi is gone: the drain is ended by the end of its input, and nothing else is done", async () => {
+  it("stops the drain by closing its input if Pulumi has exited, and does nothing else", async () => {
     let endedAfter = 0;
     const began = Date.now();
     playedCluster.drains = async (ended) => {
@@ -382,10 +381,10 @@ describe("a blocked drain, where everything is left", () => {
   });
 });
 
-describe("a blocked drain, where what was taken is put back", () => {
+describe("a blocked drain with a rollback", () => {
   const of = withBlockedDrain("put-back");
 
-  it("schedulable again, and the very lines back in every pool, proved; then the next run takes them out again", async () => {
+  it("uncordons the Node, restores and verifies the same server lines, and the next run removes them again", async () => {
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.deepEqual(
       [...playedCluster.files],
@@ -412,7 +411,7 @@ describe("a blocked drain, where what was taken is put back", () => {
       ["balance", "balance", "cordon", "drain"],
     );
   });
-  it("everything that is written was named by the plan", async () => {
+  it("makes only the changes that the plan listed", async () => {
     const named = (planned(playedCluster, of).commands ?? []).join("\n");
     await failureInNoTime(() => carriedOut(playedCluster, of));
     for (const lb of [lb0, lb1])
@@ -423,13 +422,13 @@ describe("a blocked drain, where what was taken is put back", () => {
     assert.match(named, /oc adm uncordon/);
     assert.match(named, /master-3\.example\.com: controller\.yaml back from disabled\//);
   });
-  it("its controllers are switched on, and that is said", async () => {
+  it("starts the controllers again, and reports that", async () => {
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.told.at(-1), `${node}: moving controller.yaml back`);
     assert.match(message, /^master-3\.example\.com runs its controllers again\.$/m);
     assert.doesNotMatch(message, /by hand/);
   });
-  it("controllers that do not start are not told as running", async () => {
+  it("does not report controllers as running if they fail to start", async () => {
     playedCluster.controllers.start = false;
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.match(
@@ -438,13 +437,13 @@ describe("a blocked drain, where what was taken is put back", () => {
     );
     assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back/);
   });
-  it("a Node that was unschedulable before this run stays so, and that is said", async () => {
+  it("does not uncordon a Node that was unschedulable before this run, and reports that", async () => {
     playedCluster.cordoned = true;
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.cordoned, true);
     assert.match(message, /^master-3\.example\.com stays unschedulable, as it was before this run/m);
   });
-  it("one load balancer that cannot: the other is put back all the same, and which is which is said", async () => {
+  it("restores the other load balancer if one fails, and reports the result for each", async () => {
     playedCluster.reload = (lb) =>
       lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
@@ -454,7 +453,7 @@ describe("a blocked drain, where what was taken is put back", () => {
     assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back, then put the line back/);
     assert.match(message, /^lb-1\.example\.com: master-3\.example\.com is back in its pools, proved UP\.$/m);
   });
-  it("where nothing is remembered nothing is written, and that is said", async () => {
+  it("changes no file if no server lines were stored, and reports that", async () => {
     playedCluster.knownLines = { ...playedCluster.knownLines, [lb0]: {} };
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
@@ -463,7 +462,7 @@ describe("a blocked drain, where what was taken is put back", () => {
       /^lb-0\.example\.com: master-3\.example\.com is NOT put back: where its lines stood is not remembered\. It stays out of its pools; put its lines back by hand\.$/m,
     );
   });
-  it("a master whose API does not answer is not put back", async () => {
+  it("does not restore a master whose API does not answer", async () => {
     playedCluster.apiReady = false;
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.deepEqual(
@@ -472,7 +471,7 @@ describe("a blocked drain, where what was taken is put back", () => {
     );
     assert.match(message, /is NOT put back: its API is not ready \(\/healthz\/ready: HTTP no answer\)/);
   });
-  it("pulumi dies while it puts back: nothing more is written, and none of it is told as done", async () => {
+  it("changes nothing more and reports no success if Pulumi exits during the rollback", async () => {
     playedCluster.reload = () => {
       playedCluster.dead = true;
       return { code: 0, stdout: "" };
@@ -488,21 +487,21 @@ describe("a blocked drain, where what was taken is put back", () => {
   });
 });
 
-describe("a Node is deleted only after its member is gone", () => {
+describe("a Node is deleted only after its etcd member is removed", () => {
   const step =
     planNodeRemoval(healthyWorld(4, [node]), change).find((step) => step.do === "delete-node") ?? assert.fail();
   const context = (state: World): StepContext => {
     const { session, ...rest } = playedCluster.context();
     return { ...rest, session: Object.assign(session, { look: () => Promise.resolve({ world: state, change }) }) };
   };
-  it("refused while etcd has it", async () => {
+  it("refuses while etcd still lists the member", async () => {
     assert.match(
       await failureInNoTime(() => deleteNode(context(playedCluster.world), step)),
       /^the Node master-3\.example\.com is not deleted: master-0\.example\.com says that it is still the etcd member ed4f0efd277d7599; run/,
     );
     assert.deepEqual(playedCluster.told, []);
   });
-  it("and while nobody can say whether", async () => {
+  it("refuses if no host can list the members", async () => {
     const silent = [0, 1, 2].reduce(
       (state, n) => withMaster(state, master(n), { etcd: undefined, etcdSeen: "no answer" }),
       playedCluster.world,
@@ -511,14 +510,14 @@ describe("a Node is deleted only after its member is gone", () => {
     assert.deepEqual(playedCluster.told, []);
   });
 
-  describe("and then", () => {
+  describe("after the deletion, the Node", () => {
     const withoutMember = healthyWorld(3);
-    it("asked for at once, where its node service is proved off", async () => {
+    it("is queried immediately if its node service was verified as stopped", async () => {
       assert.equal(step.unstopped, undefined);
-      // nobody plays the clock: a wait would never end
+      // The fake clock does not advance here, so any wait would hang the test.
       await assert.rejects(deleteNode(context(withoutMember), step), /registered itself again/);
     });
-    it("given the time to register again, where its host is given up as gone", async () => {
+    it("gets time to register again if its host is acknowledged as gone", async () => {
       const gone = removalPlanOf(4, [3], [`host-gone:${node}`]);
       const [unstopped] = planNodeRemoval(unreachable(gone.world, node), gone.change);
       assert.ok(unstopped?.do === "delete-node" && unstopped.unstopped);

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 import { PlayedHost, real } from "../../support/fake-host.ts";
 
-/** Runs a script as the transport does, with a standard input that stays open until somebody ends it. */
+/** Runs a script like the SSH transport does, with a standard input that stays open until the caller closes it. */
 export function beginDrainScript(
   host: PlayedHost,
   script: string,
@@ -18,7 +18,7 @@ export function beginDrainScript(
   let stdout = "";
   child.stdout?.setEncoding("utf8").on("data", (text: string) => (stdout += text));
   const ended = new Promise<{ code: number | null; stdout: string }>((resolve) =>
-    // `close` comes when nobody holds the output any more: that is when sshd says that it is over
+    // `close` fires when no process has the output open any more, which is when sshd reports the command as finished.
     child.once("close", (code) => resolve({ code, stdout })),
   );
   return { child, ended };

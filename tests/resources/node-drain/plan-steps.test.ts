@@ -8,14 +8,14 @@ import { briefSteps } from "../plan-helpers.ts";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("cordon and drain, asked through a survivor", () => {
+  it("cordons and drains the Node by running oc on a remaining master", () => {
     const steps = planDrain(world, change);
     assert.deepEqual(briefSteps(steps), [`cordon ${master(0)}`, `drain ${master(0)}`]);
     assert.deepEqual(steps[0]?.commands, ["oc adm cordon master-3.example.com"]);
     assert.equal(steps[1]?.commands?.[0], "oc adm drain master-3.example.com --ignore-daemonsets --timeout=300s");
     assert.equal(steps[1].title, `drain ${master(3)}: 1 to move: default/router-1-abcde`);
   });
-  it("acknowledged risks become options of the drain, for their host only", () => {
+  it("turns acknowledged risks into drain flags, only for the host that they refer to", () => {
     const flags = (acknowledge: string[]) =>
       planDrain(world, removalPlanOf(4, [3], acknowledge).change).flatMap((step) =>
         step.do === "drain" ? [step.flags] : [],
@@ -25,7 +25,7 @@ describe("retiring one of four masters", () => {
     assert.deepEqual(flags([`local-data:${master(2)}`, `evict-bare-pods:${master(1)}`]), [["--ignore-daemonsets"]]);
   });
 
-  it("a Node that was cordoned is drained, one whose pods are gone too only as long as it is not cordoned", () => {
+  it("drains a cordoned Node that has pods, and an empty Node only if it is not cordoned yet", () => {
     const cordoned = withCluster(world, ({ nodes }) => ({
       nodes: nodes.map((node) => ({ ...node, unschedulable: node.name === master(3) })),
     }));
@@ -37,7 +37,7 @@ describe("retiring one of four masters", () => {
     const [cordon] = steps;
     assert.deepEqual(planDrain(worldAfter(empty, cordon ?? assert.fail()), change), []);
   });
-  it("of many pods the drain names five", () => {
+  it("lists at most five pods in the drain's title", () => {
     const many = withCluster(world, ({ pods }) => {
       const pod = (pods[master(3)] ?? []).at(-1) ?? assert.fail();
       return { pods: { [master(3)]: [1, 2, 3, 4, 5, 6].map((n) => ({ ...pod, name: `p${n}` })) } };
@@ -49,10 +49,10 @@ describe("retiring one of four masters", () => {
   });
 });
 
-describe("the leaving host is gone, and that is acknowledged", () => {
+describe("when the leaving host is gone and that is acknowledged", () => {
   const { world: whole, change } = removalPlanOf(4, [3], [`host-gone:${master(3)}`]);
   const world = unreachable(whole, master(3));
 
-  it("its Node is cordoned and not drained: nobody would answer", () =>
+  it("cordons the Node but does not drain it, because its kubelet would not respond", () =>
     assert.deepEqual(briefSteps(planDrain(world, change)), [`cordon ${master(0)}`]));
 });

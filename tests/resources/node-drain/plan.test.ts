@@ -1,6 +1,4 @@
-/**
- * The drain beforehand: what preview says of it, what is refused, what the plan names, and how lines would come back.
- */
+/** Tests what a preview reports and refuses for a drain, what the plan shows, and how server lines are restored. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -80,8 +78,8 @@ const withPutBack = (wanted: Change): Change => ({
   settings: { ...wanted.settings, drain: { atOnce: 1, timeout: 300, blocked: "put-back" } },
 });
 
-describe("preview rehearses the drain", () => {
-  it("a budget that allows nothing now blocks: named with its numbers, its pods and the remedy, and waited for", () => {
+describe("the preview simulates the drain", () => {
+  it("a PDB that allows no disruption blocks it temporarily, and is reported with its numbers, pods and the fix", () => {
     const judged = judge(withPods(world, web, full), change, four);
     assert.deepEqual(judged.refusals, []);
     assert.deepEqual(judged.passing, [
@@ -89,14 +87,14 @@ describe("preview rehearses the drain", () => {
         "and it selects demo/web-1, demo/web-2 there; give it room (more replicas, or a budget that asks for less)",
     ]);
   });
-  it("pods that are not healthy are to be repaired first", () => {
+  it("advises repairing unhealthy pods first", () => {
     const sick = budget("web", { allowed: 0, healthy: 3 });
     assert.match(
       judge(withPods(world, web, sick), change, four).passing.join(),
       /3 of 4 pods are healthy, 3 have to be, .*; repair the pods that are not healthy, or give it room/,
     );
   });
-  it("a pod with two budgets is refused at once: that never passes", () => {
+  it("a pod with two PDBs is refused immediately, because waiting cannot help", () => {
     const all = budget("all", {
       selector: { labels: new Map(), requirements: [{ key: "app", operator: "Exists", values: [] }] },
     });
@@ -107,7 +105,7 @@ describe("preview rehearses the drain", () => {
         "change their selectors so that one is left",
     ]);
   });
-  it("a budget that allows fewer than have to move: noted, they go one after the other", () => {
+  it("a PDB that allows only some of the evictions causes a note that the pods are evicted in turn", () => {
     const judged = judge(withPods(world, web, budget("web")), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
     assert.deepEqual(judged.notes.slice(2, -1), [
@@ -115,18 +113,18 @@ describe("preview rehearses the drain", () => {
       `${node}: the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be; 2 pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
     ]);
   });
-  it("budgets of other pods and other namespaces block nothing", () => {
+  it("PDBs for other pods and other namespaces block nothing", () => {
     const elsewhere = budget("web", { allowed: 0, namespace: "shop" });
     const others = budget("api", { allowed: 0, selector: { labels: new Map([["app", "api"]]), requirements: [] } });
     const judged = judge(withPods(world, web, elsewhere, others), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
   });
-  it("daemons' and static pods do not move, whatever selects them", () => {
+  it("DaemonSet pods and static pods are not evicted, even if a PDB selects them", () => {
     const staying = [pod("sdn", { owner: "DaemonSet" }), pod("api", { mirror: true, owner: "" })];
     const judged = judge(withPods(world, staying, full), change, four);
     assert.deepEqual([judged.refusals, judged.passing, judged.notes.length], [[], [], 3]);
   });
-  it("pods that ended are deleted, and told; no budget of theirs blocks anything", () => {
+  it("finished pods are deleted and reported, and their PDBs block nothing", () => {
     const ended = [pod("job-1", { phase: "Succeeded", localData: true }), pod("web-0", { phase: "Failed" })];
     const judged = judge(withPods(world, ended, full), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
@@ -134,10 +132,10 @@ describe("preview rehearses the drain", () => {
       judged.notes[2],
       `${node}: the drain moves no pods and deletes 2 that ended (demo/job-1, demo/web-0), with logs and local data; it leaves no pods of daemon sets and no static pods where they are`,
     );
-    // nothing is left to drain
+    // Nothing is left to drain.
     assert.doesNotMatch(judge(cordoned(withPods(world, ended, full)), change, four).notes.join(), /the drain/);
   });
-  it("a Job that is not over would do again what a deleted pod has done: waited for", () => {
+  it("waits for an unfinished Job, which would repeat the work of a deleted pod", () => {
     const part = (phase: string) => pod("sum-1", { owner: "Job", controller: "sum", phase });
     const messageFrom = (phase: string, ...jobs: string[]) => {
       const state = withPods(world, [part(phase)]);
@@ -150,7 +148,7 @@ describe("preview rehearses the drain", () => {
     assert.deepEqual(messageFrom("Succeeded", "shop/sum", "demo/sum-1"), []);
     assert.deepEqual(messageFrom("Failed", "demo/sum"), []);
   });
-  it("an empty selector of policy/v1 selects every pod of its namespace, and is told as such", () =>
+  it("an empty policy/v1 selector selects every pod in its namespace, and the message says so", () =>
     assert.match(
       judge(
         withPods(world, web, { ...full, empty: true, selector: { labels: new Map(), requirements: [] } }),
@@ -159,7 +157,7 @@ describe("preview rehearses the drain", () => {
       ).passing.join(),
       /4 have to be \(its selector is empty, which selects every pod of its namespace\), and it selects demo\/web-1, demo\/web-2 there/,
     ));
-  it("one of policy/v1beta1 selects none: noted", () => {
+  it("an empty policy/v1beta1 selector selects no pod, which causes a note", () => {
     const judged = judge(withPods(world, web, { ...full, empty: true, selector: undefined }), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
     assert.match(
@@ -167,7 +165,7 @@ describe("preview rehearses the drain", () => {
       /^the budget demo\/web has an empty selector: before policy\/v1 that selects no pod/m,
     );
   });
-  it("budgets that cannot be asked: refused, but only while a pod has to move", () => {
+  it("refuses if the PDBs cannot be queried, but only while a pod must be evicted", () => {
     const unknown = (pods: PodFacts[]) => ({ ...withPods(world, pods), budgets: { unknown: "budgets: Forbidden" } });
     assert.match(
       judge(unknown(web), change, four).passing.join(),
@@ -182,33 +180,32 @@ describe("preview rehearses the drain", () => {
       /\(they were not asked\)/,
     );
   });
-  it("a pod whose labels were not seen beside budgets that may select it is no pod without a budget", () => {
+  it("a pod with unknown labels is not assumed to have no PDB", () => {
     const state = { ...withPods(world, web), budgets: factsOf([], full) };
     assert.match(
       judge(state, change, four).passing.join(),
       /the labels of demo\/web-1, demo\/web-2 were not seen; run this again/,
     );
   });
-  it("a host that is gone is not drained, so no budget blocks it", () => {
+  it("a host that is gone is not drained, so no PDB blocks it", () => {
     const gone = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${node}`] } };
     const state = unreachable(withPods(world, web, full), node);
     assert.doesNotMatch(JSON.stringify(judge(state, gone, four)), /the drain (?:of|moves)/);
   });
-  it("what an interrupted run left behind is part of the refusal", () => {
+  it("the refusal describes the state that an interrupted run left behind", () => {
     const out = withMasterConfig(cordoned(withPods(world, web, full)), lb0, () => haproxyText(3, false));
     assert.match(
       judge(out, change, four).passing.join(),
       /asks for less\)\. Until then master-3\.example\.com stays as it is: out of the pools of lb-0\.example\.com and unschedulable$/,
     );
   });
-  it("names of many pods are bounded, and control characters are no orders", () => {
+  it("long lists of pods are truncated, and control characters are escaped", () => {
     const many = Array.from({ length: 40 }, (_, n) => pod(`web-${n}\x1b[2J`));
     const [message = ""] = judge(withPods(world, many, full), change, four).passing;
     assert.match(message, /web-4\\x1b\[2J and 35 more there/);
   });
 
-  /** The blockers are exactly what the eviction API would refuse. */
-  it("blockers are exactly the pods of two budgets and the budgets that allow nothing", () => {
+  it("the blockers match the eviction API: pods with two PDBs, and PDBs that allow no disruption", () => {
     const letters = fc.constantFrom("a", "b", "c");
     const pods = fc.uniqueArray(
       fc.record({
@@ -266,9 +263,9 @@ describe("preview rehearses the drain", () => {
   });
 });
 
-describe("why pods are still there", () => {
+describe("explaining why pods are still on the Node", () => {
   const left = (pods: PodFacts[], facts: PdbFacts) => podsLeftInWords(node, pods, facts);
-  it("a budget, two, none, and one that ends slowly", () => {
+  it("describes pods with one PDB, two PDBs or none, and a pod that is slow to terminate", () => {
     assert.equal(
       left([pod("web-1")], factsOf([pod("web-1")], full)),
       "demo/web-1 (the budget demo/web (minAvailable 4) allows 0 disruptions: 4 of 4 pods are healthy, 4 have to be)",
@@ -285,7 +282,7 @@ describe("why pods are still there", () => {
     assert.equal(left([pod("x")], ends), "demo/x (it was told to end and has not ended yet)");
     assert.equal(left([pod("x")], factsOf([], full)), "demo/x (its labels were not seen)");
   });
-  it("when the budgets cannot be asked, the pods are named all the same", () =>
+  it("still lists the pods if the PDBs cannot be queried", () =>
     assert.equal(
       podsLeftInWords(node, web, { unknown: "no answer" }),
       "demo/web-1, demo/web-2 (the budgets could not be asked: no answer)",
@@ -297,14 +294,14 @@ const drainStepOf = (state: World, of: Change): ExpectedDrain => {
   const step = planDrain(state, of).find((step) => step.do === "drain");
   return step ?? assert.fail("no drain is planned");
 };
-/** The world as the load balancers' checks leave it to the drain. */
+/** Adds the stored server lines to the World, as LoadBalancerPool's `check` does before the drain is planned. */
 const remembering = (state: World): World => ({
   ...state,
   knownLines: Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(world, change, lb, {})])),
 });
 
 describe("the plan of a drain", () => {
-  it("names what holds its pods, its time, and that nothing is put back", () => {
+  it("shows the PDBs of the pods, the timeout, and that there is no rollback", () => {
     const wanted = {
       ...change,
       settings: checkSettings({ ...settingsWith(stayingAs(change, "master")), drain: { timeout: 60 } }),
@@ -318,7 +315,7 @@ describe("the plan of a drain", () => {
       "#   master-3.example.com stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)",
     ]);
   });
-  it("what ended and would hold it up is deleted before, named with its command; running local data is not given up for it", () => {
+  it("first deletes finished pods that would block it, shows the command, and keeps the local data of running pods", () => {
     const ended = [
       pod("done", { phase: "Succeeded", localData: true }),
       pod("under", { phase: "Failed" }),
@@ -337,7 +334,7 @@ describe("the plan of a drain", () => {
     ]);
     assert.deepEqual(drainStepOf(withPods(world, [...web, ...ended], full), change).flags, ["--ignore-daemonsets"]);
   });
-  it("pods that ended and hold nothing up are the drain's own; all may, while the budgets are not known", () => {
+  it("leaves harmless finished pods to the drain, but treats all as blocking if the PDBs are unknown", () => {
     const ended = [pod("a", { phase: "Succeeded" }), pod("b", { phase: "Failed", namespace: "shop" })];
     const state = withPods(world, ended);
     const deleted = (of: World) =>
@@ -348,12 +345,12 @@ describe("the plan of a drain", () => {
       "oc delete pod b -n shop",
     ]);
   });
-  it("where nothing is drained, nothing is deleted", () =>
+  it("deletes nothing on a host that is not drained", () =>
     assert.deepEqual(
       planDrain(cordoned(withPods(world, [pod("a", { phase: "Succeeded", localData: true })])), change),
       [],
     ));
-  it("once they are deleted, the plan goes on with the drain", () => {
+  it("continues with the drain once the finished pods are deleted", () => {
     const state = withPods(world, [...web, pod("a", { phase: "Succeeded", localData: true })]);
     const [cordon = assert.fail(), deletion = assert.fail(), ...rest] = planDrain(state, change);
     const left = planDrain(worldAfter(worldAfter(state, cordon), deletion), change);
@@ -362,7 +359,7 @@ describe("the plan of a drain", () => {
       rest.map((step) => step.title),
     );
   });
-  it("put-back names every command on every host, and which lines come back", () => {
+  it("with put-back, lists every rollback command on every host, and the server lines to restore", () => {
     const step = drainStepOf(remembering(world), withPutBack(change));
     assert.deepEqual(step.commands?.slice(1), [
       "# if it is blocked after 300 s, nothing that comes later is done, etcd is not touched, and",
@@ -375,7 +372,7 @@ describe("the plan of a drain", () => {
     ]);
     assert.deepEqual([step.back?.hosts, step.back?.uncordon], [{ [node]: "192.168.55.21" }, true]);
   });
-  it("the same once the lines are out, since they are remembered; the Node that was cordoned before stays so", () => {
+  it("lists the same lines after their removal, and does not uncordon a Node that was already cordoned", () => {
     const out = [lb0, lb1].reduce(
       (state, lb) => withMasterConfig(state, lb, () => haproxyText(3, lb === lb1)),
       cordoned(remembering(world)),
@@ -392,7 +389,7 @@ describe("the plan of a drain", () => {
       ],
     );
   });
-  it("what cannot be put back is told beforehand", () => {
+  it("reports in advance what cannot be rolled back", () => {
     const commands = (state: World, of = withPutBack(change)) => (drainStepOf(state, of).commands ?? []).join("\n");
     assert.match(
       commands(world),
@@ -419,7 +416,7 @@ describe("the plan of a drain", () => {
       /f5: its pool stays without master-3\.example\.com; only your own command can put that back/,
     );
   });
-  it("of several, those that are drained later come back with the one that is blocked, those drained before do not", () => {
+  it("rolls back the blocked master and those drained after it, but not those drained before it", () => {
     const two = removalPlanOf(5, [3, 4]);
     const drains = planDrain(two.world, withPutBack(two.change)).filter((step) => step.do === "drain");
     assert.deepEqual(
@@ -429,8 +426,8 @@ describe("the plan of a drain", () => {
   });
 });
 
-describe("where a leaving host stands", () => {
-  it("in service, half out, and unknown", () => {
+describe("the state of a leaving host", () => {
+  it("can be in service, partly out of service, or unknown", () => {
     const words = (state: World) => nodeStandingInWords(nodeStanding(state, change, node));
     const out = withMasterConfig(world, lb1, () => haproxyText(3, true));
     assert.equal(words(world), "");
@@ -440,13 +437,13 @@ describe("where a leaving host stands", () => {
   });
 });
 
-describe("lines that come back", () => {
+describe("restoring server lines", () => {
   const stays = removalPlanOf(4, []).change;
   const knownLines = rememberedLines(world, change, lb1, {});
   const out = withMasterConfig(world, lb1, () => haproxyText(3, true));
   const back = (state: World, of = knownLines) => planBalancerReturn(state, stays, lb1, of, [node]);
 
-  it("as the same bytes, every server proved UP", () => {
+  it("restores them byte for byte, and verifies that every server is UP", () => {
     const { step = assert.fail("nothing comes back"), missing } = back(out);
     assert.deepEqual(missing, {});
     assert.deepEqual(
@@ -459,12 +456,13 @@ describe("lines that come back", () => {
     );
     assert.deepEqual([step.gone, step.drain], [[], []]);
   });
-  it("a line of another master that was lost meanwhile is not this plan's to put back", () => {
+  it("does not restore another master's line that was lost meanwhile", () => {
     const less = withMasterConfig(out, lb1, (text) => text.replace(/ {4}server {6}master1 .*\n/, ""));
     assert.doesNotMatch(back(less).step?.edits[0]?.after ?? "", /master1/);
   });
-  it("nothing where they are already", () => assert.deepEqual(back(world), { step: undefined, missing: {} }));
-  it("and after it the next plan takes them out again", () => {
+  it("plans nothing if the lines are already there", () =>
+    assert.deepEqual(back(world), { step: undefined, missing: {} }));
+  it("the next plan removes the restored lines again", () => {
     const step = back(out).step ?? assert.fail();
     const again = worldAfter(out, step);
     assert.equal(nodeStanding(again, change, node).out.includes(lb1), false);
@@ -487,7 +485,7 @@ describe("lines that come back", () => {
     ],
   ];
   for (const [what, state, of, why] of refused)
-    it(`not when ${what}, and says so`, () => {
+    it(`does not restore them when ${what}, and reports that`, () => {
       const { step, missing } = back(state, of);
       assert.equal(step, undefined);
       assert.match(missing[node] ?? "", why);

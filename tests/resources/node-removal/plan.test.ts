@@ -9,7 +9,7 @@ import { briefSteps } from "../plan-helpers.ts";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the node service first, then the Node", () => {
+  it("stops the node service before it deletes the Node", () => {
     const steps = planNodeRemoval(world, change);
     assert.deepEqual(briefSteps(steps), [`stop-node-service ${master(3)}`, `delete-node ${master(0)}`]);
     assert.deepEqual(
@@ -18,7 +18,7 @@ describe("retiring one of four masters", () => {
     );
   });
 
-  it("the Node is deleted and its service off", () => {
+  it("plans nothing once the Node is deleted and its service is stopped and disabled", () => {
     const gone = withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
     assert.deepEqual(briefSteps(planNodeRemoval(gone, change)), [`stop-node-service ${master(3)}`]);
     assert.deepEqual(planDrain(gone, change), []);
@@ -27,7 +27,7 @@ describe("retiring one of four masters", () => {
     }));
     assert.deepEqual(planNodeRemoval(off, change), []);
   });
-  it("a service that is stopped and would start again, or runs and would not, is still to be disabled", () => {
+  it("still disables a service that is stopped but enabled, or running but disabled", () => {
     for (const [active, enabled] of [
       [false, true],
       [true, false],

@@ -1,7 +1,4 @@
-/**
- * What earlier runs kept beside a load balancer's file, read by a real shell; and a session that meets a master which
- * nobody declares.
- */
+/** Tests reading the kept copies of haproxy.cfg with a real shell, and a session that finds an undeclared master. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
@@ -43,7 +40,7 @@ import {
 const stackFolder = mkdtempSync(join(tmpdir(), "undeclared-"));
 after(() => rmSync(stackFolder, { recursive: true }));
 
-describe("what is kept beside a file", () => {
+describe("the copies kept next to a file", () => {
   const asked = (...paths: string[]) =>
     keptFacts(execFileSync("sh", ["-c", keptProbe(paths)], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }));
   const file = (name: string, text: string): string => {
@@ -51,12 +48,12 @@ describe("what is kept beside a file", () => {
     return join(stackFolder, name);
   };
 
-  it("the newest copy by the time of its last change, links left out; of files without one nothing", () => {
+  it("finds the newest copy by its ctime, ignores links, and returns nothing for a file without copies", () => {
     const path = file("haproxy.cfg", "now\n");
     file("haproxy.cfg.before-100000-aaaaaa", "first\n");
     execFileSync("sleep", ["1.1"]);
     const newest = file("haproxy.cfg.before-090000-bbbbbb", "second\n");
-    // whoever sets the time of a file's content changes the file
+    // Setting a file's modification time also updates its ctime.
     utimesSync(newest, 1, 1);
     symlinkSync("/etc/passwd", join(stackFolder, "haproxy.cfg.before-999999-cccccc"));
     const other = file("other.cfg", "x\n");
@@ -67,7 +64,7 @@ describe("what is kept beside a file", () => {
     );
     assert.ok(Math.abs((found[0]?.at ?? 0) - Date.now() / 1000) < 60);
   });
-  it("beside the file itself, where the path is a link, with whatever is in its name", () => {
+  it("looks next to the link's target if the path is a link, and allows any characters in the name", () => {
     const path = file('it\'s $(odd) "one".cfg', "now\n");
     const kept = file('it\'s $(odd) "one".cfg.before-100000-aaaaaa', "then\n");
     symlinkSync(path, join(stackFolder, "link.cfg"));
@@ -87,16 +84,16 @@ const notReady = (nodes: Given | undefined): Given => [
   0,
 ];
 
-/** A session on a cluster of four, of which three are declared. */
+/** A session on a cluster of four masters, of which three are declared. */
 class FakeCluster {
   readonly session: Session;
   asked: [name: string, address: string][] = [];
-  /** Whether the fourth has been taken out of the pools, its API is off, and its member is gone. */
+  /** Whether the fourth master is out of the pools, its API is stopped, and its etcd member is removed. */
   begun = false;
-  /** Nothing else was done to it. */
+  /** Whether the fourth master was only taken out of the pools. */
   outOfPools = false;
   silent = "";
-  /** Of the load balancers: the lines of the run that kept a copy of their files. */
+  /** The load balancers' journal entries from the run that kept a copy of their files. */
   journal = "";
 
   constructor() {
@@ -122,7 +119,7 @@ class FakeCluster {
       ...clusterParts(4, [m3]),
       ...(this.silent === m3 && { nodes: notReady(clusterParts(4, [m3])["nodes"]) }),
       volumes: ["", 0],
-      // as this machine's clock has it
+      // The fake hosts use this machine's clock.
       time: `${Math.floor(Date.now() / 1000)}\n`,
       ...(script.includes("poddisruptionbudget ") ? budgetParts([m3]) : {}),
     };
@@ -149,7 +146,7 @@ const checkedBy = async (olds: object, kind: Parameters<typeof plainProvider>[0]
 
 describe("the first preview", () => {
   staged();
-  it("visits the host at the address that the cluster has, plans its leave, and remembers it", async () => {
+  it("queries the undeclared host at its address in the cluster, plans its retirement, and records it", async () => {
     cluster.begun = true;
     const { inputs, failures } = await checkedBy({});
     assert.deepEqual(failures, undefined);
@@ -162,7 +159,7 @@ describe("the first preview", () => {
       printedLines.join("\n"),
     );
   });
-  it("a whole one is refused, in one sentence, and nothing is planned", async () => {
+  it("refuses an undeclared master that is fully in service, in one sentence, and plans nothing", async () => {
     const { inputs, failures } = await checkedBy({});
     assert.deepEqual(
       failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
@@ -170,7 +167,7 @@ describe("the first preview", () => {
     );
     assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.learnt.decision)], [undefined, {}]);
   });
-  it("one that a run took out of a pool and no further is known by that run's lines in the load balancer's journal", async () => {
+  it("recognizes a master that a run only took out of a pool by that run's entries in the load balancer's journal", async () => {
     cluster.outOfPools = true;
     const lineOf = (run: string, leaves: readonly string[]): string =>
       JSON.stringify({
@@ -196,14 +193,14 @@ describe("the first preview", () => {
     assert.deepEqual(await leavesFor(lineOf("100000-ffffff", [m3])), [], "another run's");
     assert.deepEqual(await leavesFor("no JSON", lineOf("211501-ab12cd", [m3])), [m3]);
   });
-  it("one that does not answer waits for its risk by name", async () => {
+  it("an unreachable master needs an acknowledgement with its name", async () => {
     cluster.begun = true;
     cluster.silent = m3;
     const { failures } = await checkedBy({});
     assert.equal(failures?.length, 1);
     assert.match(failures[0]?.reason ?? "", /cannot be reached \(master-3\.example\.com is silent\).*`host-gone:/);
   });
-  it("with a state that knows the cluster nobody visits a host that is not declared", async () => {
+  it("does not query an undeclared host if the state already knows the cluster", async () => {
     await checkedBy({ masters: three });
     assert.deepEqual(
       cluster.asked.filter(([name]) => name === m3),
@@ -212,10 +209,10 @@ describe("the first preview", () => {
   });
 });
 
-describe("the resources after it", () => {
+describe("the resources after Preflight", () => {
   staged();
   const unjudged = { ...preflight, extraFacts: [], checkChange: () => ({ refusals: [], passing: [], notes: [] }) };
-  it("a new one treats it as leaving, and the next run after a failure too", async () => {
+  it("a newly created resource treats the host as leaving, and so does the next run after a failure", async () => {
     cluster.begun = true;
     cluster.session.learn({ decision: decisionToRetire({ [m3]: masterAddress(3) }) });
     const { inputs } = await checkedBy({}, nodeDrain);
@@ -230,13 +227,13 @@ describe("the resources after it", () => {
     ).world;
     assert.ok(isReachable(facts.hosts[m3]));
   });
-  it("Preflight of a state in which it was begun goes on with it, while the cluster still has it", async () => {
+  it("Preflight continues a retirement that the state records as begun, while the cluster still has the host", async () => {
     cluster.begun = true;
     const retired = { [m3]: masterAddress(3) };
     const { inputs } = await checkedBy({ masters: three, retired, begun: retired }, unjudged);
     assert.deepEqual([retirementsIn(inputs), retirementsIn(cluster.session.learnt.decision)], [retired, retired]);
   });
-  it("and of a state in which all is done, nothing", async () => {
+  it("Preflight opens no retirement if the state records it as finished", async () => {
     cluster.begun = true;
     await checkedBy({ masters: three, retired: { [m3]: masterAddress(3) }, begun: {} }, unjudged);
     assert.deepEqual(retirementsIn(cluster.session.learnt.decision), {});

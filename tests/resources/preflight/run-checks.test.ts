@@ -45,12 +45,12 @@ import {
 const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.example.com"];
 const both = ["below-three-masters", "even-members"];
 const four = mastersOf(4);
-/** All that is refused, what may pass by itself included. */
+/** Returns all refusals, including the temporary ones. */
 const allRefused = ({ refusals, passing }: JudgementInTexts): string[] => [...refusals, ...passing];
 const refusals = (world: World, change: Change, before: HostAddresses = four) =>
   allRefused(judge(world, change, before));
 const adopting = (world: World, change: Change) => allRefused(judge(world, change, undefined));
-/** The sentences are exactly these, in any order. */
+/** Asserts that the messages match exactly these patterns, in any order. */
 function refused(found: readonly string[], sentences: readonly RegExp[]): void {
   const message = `\n${found.join("\n")}`;
   for (const sentence of sentences)
@@ -58,7 +58,7 @@ function refused(found: readonly string[], sentences: readonly RegExp[]): void {
   assert.equal(found.length, sentences.length, message);
 }
 const leaseOf = (n: number): string => `the controllers' lease is held by ${master(n)}, which stays`;
-/** The note on the rehearsed drain of a healthy master. */
+/** The note about the simulated drain of a healthy master. */
 const drained = (name: string): string =>
   `${name}: the drain moves 1 pod (default/router-1-abcde) and deletes 1 that ended (default/build-1-build), with logs and local data; it leaves 1 pod of daemon sets and 1 static pod where they are`;
 const pod = (over: object) => ({
@@ -78,9 +78,9 @@ const membersSeen = (world: World) => {
   const facts = world.hosts[master(0)];
   return isReachable(facts) ? (facts.etcd?.members ?? []) : [];
 };
-/** One sentence for each authority. */
+/** One pattern for each CA. */
 const authorityPatterns = ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(\\/etc\\/etcd\\/ca\\)"];
-/** Of a leaving holder whose serials are no numbers. */
+/** The refusals for a leaving CA holder whose serials are not numbers. */
 const badSerials = (n: number): RegExp[] =>
   authorityPatterns.map(
     (what) =>
@@ -99,16 +99,16 @@ const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/c
 const holdsAll = [authorityFactsAt(serialPath, "1F"), authorityFactsAt(etcdPath, "0A")];
 const holdsSpoilt = [authorityFactsAt(serialPath, "0x20"), authorityFactsAt(etcdPath, "0x20")];
 
-describe("an address that is another host's: told alone, since all else would be the other's", () => {
+describe("an address that belongs to another host is the only refusal, because other checks would test the wrong host", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const declared = (over: Record<string, string>): Change =>
     withStaying(change, { ...stayingHosts(change), ...asMasters(over) });
-  it("two masters swapped", () =>
+  it("refuses two masters whose addresses are swapped", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: masterAddress(2), [master(2)]: masterAddress(1) })), [
       "the address that is declared for master-1.example.com, 192.168.55.13, is that of master-2.example.com: the cluster has master-1.example.com at 192.168.55.12; correct the address",
       "the address that is declared for master-2.example.com, 192.168.55.12, is that of master-1.example.com: the cluster has master-2.example.com at 192.168.55.13; correct the address",
     ]));
-  it("behind SSH addresses: whoever answers tells who it is", () => {
+  it("detects swapped SSH addresses from the identity of the host that answers", () => {
     const { [master(1)]: first, [master(2)]: two } = world.hosts;
     const masters = { ...world.hosts, ...(first && two && { [master(1)]: two, [master(2)]: first }) };
     const logIns = { [master(1)]: { sshAddress: "10.0.0.2" } };
@@ -117,7 +117,7 @@ describe("an address that is another host's: told alone, since all else would be
       "the host that answers for master-2.example.com at 192.168.55.13 is master-1.example.com, by what it calls itself: the addresses of both are mixed up; correct `address` or `sshAddress`",
     ]);
   });
-  it("a leaving host's, and a declared one's: nothing of that is taken away", () => {
+  it("refuses a leaving host and a declared host with mixed-up addresses, so that nothing is removed", () => {
     const [address, old] = [masterAddress(1), "master-9.example.com"];
     const asked = withLeaving(change, asMasters({ [old]: address }));
     assert.deepEqual(refusals(world, asked), [
@@ -128,26 +128,26 @@ describe("an address that is another host's: told alone, since all else would be
       [],
     );
   });
-  it("a node's, for a master", () =>
+  it("refuses a node's address for a master", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: nodeAddresses[node0] ?? "" })), [
       "the address that is declared for master-1.example.com, 192.168.55.31, is that of node-0.example.com: the cluster has master-1.example.com at 192.168.55.12; correct the address",
     ]));
 });
 
-it("a check that cannot come to an end is no pass: it is named, and nothing is done", () => {
+it("a check that crashes is reported by name and stops the run", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const broken = { ...world, balancers: { ...world.balancers, "lb-0.example.com": { config: 7 } } } as unknown as World;
   assert.throws(() => judge(broken, change, four), /^Error: Preflight's check "\w+" failed, so nothing is done/);
 });
 
-/** What is refused, and what is told. */
+/** Returns the refusals and the notes. */
 const judged = (...asked: Parameters<typeof judge>) => {
   const { refusals: reasons, passing, notes } = judge(...asked);
   return { refusals: reasons, passing, notes };
 };
 
 describe("nothing is refused", () => {
-  it("4→3 of a healthy cluster", () => {
+  it("for retiring one of four masters in a healthy cluster", () => {
     const { world, change } = removalPlanOf(4, [3]);
     assert.deepEqual(judged(world, change, four), {
       refusals: [],
@@ -160,24 +160,25 @@ describe("nothing is refused", () => {
       ],
     });
   });
-  it("5→3, two at once", () => {
+  it("for retiring two of five masters at once", () => {
     const { world, change } = removalPlanOf(5, [2, 4]);
     assert.deepEqual(refusals(world, change, mastersOf(5)), []);
   });
-  it("the leader leaves", () => assert.deepEqual(refusals(healthyWorld(4, [master(3)], 3), changeWithout(4, [3])), []));
+  it("if the leader leaves", () =>
+    assert.deepEqual(refusals(healthyWorld(4, [master(3)], 3), changeWithout(4, [3])), []));
   for (const count of [1, 2, 3, 4])
-    it(`adoption of ${count}: no risk is judged`, () => {
+    it(`for adopting a cluster of ${count}, where no risk is checked`, () => {
       const { world, change } = removalPlanOf(count, []);
       const { refusals: none, notes } = judge(world, change, undefined);
       assert.deepEqual(none, []);
       assert.equal(notes.length, 1);
     });
-  it("nothing changes", () => assert.deepEqual(refusals(healthyWorld(4), changeWithout(4, [])), []));
-  it("an adopted fifth master that works", () => {
+  it("if nothing changes", () => assert.deepEqual(refusals(healthyWorld(4), changeWithout(4, [])), []));
+  it("for adopting a working fifth master", () => {
     const { world, change } = removalPlanOf(5, []);
     assert.deepEqual(refusals(world, change, four), []);
   });
-  it("what is seen while etcd elects the successor of a leader that a killed run switched off may pass", () => {
+  it("except temporarily, while etcd replaces a leader that a killed run stopped", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const sick = withEtcd(world, { healthy: false, detail: "no leader" }, master(1));
     assert.ok(judge(sick, change, four).refusals.length > 0);
@@ -186,11 +187,11 @@ describe("nothing is refused", () => {
     assert.match(electing.passing.join(), /the etcd member on master-1\.example\.com is not healthy/);
   });
 
-  it("a leaving member that is dead, of a leaving host that answers", () => {
+  it("if the leaving member is dead and its host is reachable", () => {
     const { world, change } = removalPlanOf(4, [3]);
     assert.deepEqual(refusals(withEtcd(world, { healthy: false }, master(3)), change), []);
   });
-  it("a leaving member that never started", () => {
+  it("if the leaving member never started", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const state = withEtcd(world, ({ members }) => ({
       members: members.map((member) =>
@@ -201,7 +202,7 @@ describe("nothing is refused", () => {
   });
 });
 
-describe("one thing wrong: one sentence (4→3)", () => {
+describe("each single problem causes one refusal when one of four masters is retired", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const lb = (patch: Parameters<typeof withBalancer>[2]) => withBalancer(world, lb0, patch);
   const cases: [what: string, world: World, ...sentences: RegExp[]][] = [
@@ -407,19 +408,19 @@ describe("one thing wrong: one sentence (4→3)", () => {
   ];
   for (const [what, state, ...sentences] of cases) it(what, () => refused(refusals(state, change), sentences));
 
-  it("two names of one machine", () => {
+  it("refuses two names for the same machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(2), { identity });
     refused(refusals(state, change), [
       /^master-1\.example\.com and master-2\.example\.com are one machine \(machine id feed\): one of the addresses is wrong$/,
     ]);
   });
-  it("a survivor and the leaving host are one machine", () => {
+  it("refuses if a remaining host and the leaving host are the same machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(3), { identity });
     refused(refusals(state, change), [/^master-1\.example\.com and master-3\.example\.com are one machine/]);
   });
-  it("two members fit one host", () => {
+  it("refuses if two etcd members match one host", () => {
     const state = withEtcd(world, ({ members }) => ({
       members: members.map((member) =>
         member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
@@ -429,7 +430,7 @@ describe("one thing wrong: one sentence (4→3)", () => {
       /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, fd422379fda50e48; remove/,
     ]);
   });
-  it("two members fit one host, and nobody is told to scale up", () => {
+  it("does not advise scaling up if two etcd members match one host", () => {
     const state = withEtcd(world, ({ members }) => ({
       members: [
         ...members,
@@ -448,13 +449,13 @@ describe("one thing wrong: one sentence (4→3)", () => {
     ]);
   });
 
-  it("room that `df` did not tell is no reason to refuse", () =>
+  it("does not refuse if `df` did not report the free disk space", () =>
     assert.deepEqual(refusals(withMaster(world, master(1), { freeForBackup: undefined }), change), []));
-  it("a full disk", () =>
+  it("refuses a full disk", () =>
     refused(refusals(withMaster(world, master(1), { freeForBackup: 0 }), change), [
       /^master-1\.example\.com: 0 MiB are free/,
     ]));
-  it("a survivor that is DOWN, by its name in the file", () => {
+  it("refuses a remaining master that is DOWN, and reports its server name from the file", () => {
     const named = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.12:8443", "master-1.example.com:8443"));
     const down = withBalancer(named, lb0, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN" } : row)),
@@ -463,7 +464,7 @@ describe("one thing wrong: one sentence (4→3)", () => {
   });
 });
 
-describe("pods that are no reason to refuse", () => {
+describe("accepts pods that can be evicted safely", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const cases: [string, object][] = [
     ["a static pod with local data", { mirror: true, owner: "", localData: true }],
@@ -474,7 +475,7 @@ describe("pods that are no reason to refuse", () => {
     ["a pod that something starts again", {}],
   ];
   for (const [what, over] of cases) it(what, () => assert.deepEqual(refusals(withPods(world, over), change), []));
-  it("acknowledged for this host", () => {
+  it("accepts a risk that is acknowledged for this host", () => {
     const state = withPods(world, { owner: "", localData: true });
     const named = (host: string) =>
       refusals(state, changeWithout(4, [3], [`evict-bare-pods:${host}`, `local-data:${host}`]));
@@ -485,7 +486,7 @@ describe("pods that are no reason to refuse", () => {
 
 describe("risks", () => {
   const three = mastersOf(3);
-  it("3→2 names both at once", () => {
+  it("going from three masters to two reports both risks at once", () => {
     const { world, change } = removalPlanOf(3, [2]);
     refused(refusals(world, change, three), [
       /^`below-three-masters` is not acknowledged: only 2 masters are left/,
@@ -493,7 +494,7 @@ describe("risks", () => {
     ]);
   });
   for (const missing of both)
-    it(`3→2 with all but ${missing}`, () => {
+    it(`going from three masters to two is refused while ${missing} is not acknowledged`, () => {
       const { world, change } = removalPlanOf(
         3,
         [2],
@@ -501,7 +502,7 @@ describe("risks", () => {
       );
       refused(refusals(world, change, three), [new RegExp(`^\`${missing}\` is not acknowledged`)]);
     });
-  it("3→2 with both acknowledged", () => {
+  it("going from three masters to two is allowed with both risks acknowledged", () => {
     const { world, change } = removalPlanOf(3, [2], both);
     assert.deepEqual(judged(world, change, three), {
       refusals: [],
@@ -514,18 +515,18 @@ describe("risks", () => {
       ],
     });
   });
-  it("3→2 whose member is gone already: the risks are still named", () => {
+  it("going from three masters to two still reports the risks if the member is already removed", () => {
     const { world, change } = removalPlanOf(3, [2]);
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 2) }));
     refused(refusals(half, change, three), [/below-three-masters/, /even-members/]);
     assert.deepEqual(refusals(half, changeWithout(3, [2], both), three), []);
   });
-  it("losing quorum is not to be acknowledged", () => {
+  it("losing the quorum cannot be acknowledged", () => {
     const { world, change } = removalPlanOf(4, [3], [...both, `host-gone:${master(2)}`]);
     const state = [1, 2, 3].reduce((now, n) => withEtcd(now, { healthy: false }, master(n)), world);
     assert.ok(refusals(state, change).some((message) => /losing quorum: 1 of 4 members healthy/.test(message)));
   });
-  it("in words", () => {
+  it("the refusals explain each risk", () => {
     const of = (members: number, healthy = members): QuorumState => {
       const needed = quorum(members);
       return { members, healthy, quorum: needed, tolerance: healthy - needed };
@@ -538,8 +539,8 @@ describe("risks", () => {
   });
 });
 
-describe("every reason at once", () => {
-  it("ten things wrong, ten and more sentences, each once", () => {
+describe("all reasons are reported together", () => {
+  it("ten problems cause at least ten refusals, without duplicates", () => {
     const { world, change } = removalPlanOf(3, [2]);
     let state = withMaster(world, master(0), {
       readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" },
@@ -569,18 +570,18 @@ describe("every reason at once", () => {
   });
 });
 
-describe("the direction", () => {
-  it("a master that works is added, and another removed, in one change", () => {
+describe("changes to the list of masters", () => {
+  it("allows adding a working master and removing another in the same change", () => {
     const { world, change } = removalPlanOf(4, [0]);
     assert.deepEqual(refusals(withMaster(world, master(1), { authority: holdsAll }), change, mastersOf(3)), []);
   });
-  it("another address of the same name", () => {
+  it("refuses to change the address of a master", () => {
     const { world, change } = removalPlanOf(4, []);
     refused(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), [
       /^the address of master-1\.example\.com changes from 192\.168\.55\.99 to 192\.168\.55\.12: /,
     ]);
   });
-  it("to an address that the cluster does not know: the list is judged all the same, and nothing else", () => {
+  it("for an address that the cluster does not know, only the list of masters is checked", () => {
     const { world, change } = removalPlanOf(4, []);
     const moved = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "192.168.55.99" }) });
     refused(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
@@ -592,7 +593,7 @@ describe("the direction", () => {
 
 describe("adoption", () => {
   const { world, change } = removalPlanOf(4, []);
-  it("a master declared at its Node's first address is told the one at which it serves", () => {
+  it("a master declared with its Node's first address is refused, and its serving address is shown", () => {
     assert.ok("nodes" in world.cluster);
     const nodes = world.cluster.nodes.map((node) =>
       node.name === master(1) ? { ...node, address: "10.84.0.11", addresses: ["10.84.0.11", "192.168.55.12"] } : node,
@@ -604,11 +605,11 @@ describe("adoption", () => {
   });
   const fifth = changeWithout(5, []);
   const adopt = (state: World) => adopting(state, change);
-  it("no Node object", () =>
+  it("a master has no Node object", () =>
     refused(adopt(withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(1)) }))), [
       /^master-1\.example\.com is declared and has no Node object: register its node first$/,
     ]));
-  it("not among the addresses of the kubernetes service", () =>
+  it("a master is not among the addresses of the kubernetes service", () =>
     refused(
       adopt(
         withCluster(world, ({ endpoints }) => ({
@@ -619,7 +620,7 @@ describe("adoption", () => {
         /^master-0\.example\.com is declared and 192\.168\.55\.8 is not among the addresses of the kubernetes service \(192\.168\.55\.12, /,
       ],
     ));
-  it("not in a pool", () =>
+  it("a master is not in a pool", () =>
     refused(
       adopt(
         withMasterConfig(world, lb1, (text) => swap(text, "    server      master2 192.168.55.13:8443 check\n", "")),
@@ -628,7 +629,7 @@ describe("adoption", () => {
         /^master-2\.example\.com is declared and lb-1\.example\.com has no server line for 192\.168\.55\.13: add it to the pool first$/,
       ],
     ));
-  it("not in the inventory", () => {
+  it("a master is not in the inventory", () => {
     const state = { ...world, inventory: inventoryOfFile("/h", inventoryText(3)) };
     refused(adopt(state), [
       /^master-3\.example\.com is declared and not in \[masters\] of the inventory \(this machine: \.\/hosts\)$/,
@@ -637,7 +638,7 @@ describe("adoption", () => {
     assert.deepEqual(later.refusals, []);
     assert.match(later.notes.join("\n"), /^master-3\.example\.com is declared and not in \[masters\]/m);
   });
-  it("in the inventory under another name", () => {
+  it("a master is in the inventory under another name", () => {
     const aliases = inventoryText(4)
       .replaceAll(/^master-([0-3])\.example\.com/gm, "m$1")
       .replace("[masters]\nm0", "[masters]\nm0 ansible_host=192.168.55.8");
@@ -648,7 +649,7 @@ describe("adoption", () => {
     ].reduce((now, line) => swap(now, `${line.slice(0, 2)}\n`, `${line}\n`), aliases);
     assert.deepEqual(refusals({ ...world, inventory: inventoryOfFile("/h", text) }, change, undefined), []);
   });
-  it("another count in master-config is a note", () => {
+  it("a different masterCount in master-config.yaml causes a note", () => {
     const state = withFile(world, master(0), "masterConfig", (text) =>
       swap(swap(text, "masterCount: 4", "masterCount: 3"), "  - https://master-3.example.com:2379\n", ""),
     );
@@ -657,7 +658,7 @@ describe("adoption", () => {
     assert.ok(notes.includes("master-0.example.com: masterCount is 3, 4 masters are declared"), notes.join("\n"));
     assert.ok(notes.includes("master-0.example.com: etcdClientInfo.urls has 3 entries, 4 masters are declared"));
   });
-  it("a member that is not declared, of no master", () =>
+  it("an undeclared etcd member does not belong to any master", () =>
     refused(
       adopting(
         withEtcd(healthyWorld(3), ({ members }) => ({
@@ -672,11 +673,11 @@ describe("adoption", () => {
       ),
       [/^etcd has a member that is not declared: ed4f0efd277d7599 \(etcd-3, https:\/\/192\.168\.55\.21:2380\)/],
     ));
-  it("an alarm, though nothing leaves", () =>
+  it("etcd has an alarm, although no host leaves", () =>
     refused(adopt(withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] })), [
       /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
     ]));
-  it("an added master that is not a member, has no Node, no line and no address", () => {
+  it("an added master has no etcd member, no Node, no server line and no service address", () => {
     const bare = healthyWorld(4);
     const state = { ...bare, hosts: { ...bare.hosts, [master(4)]: healthyWorld(5).hosts[master(4)] ?? assert.fail() } };
     const found = refusals(
@@ -692,7 +693,7 @@ describe("adoption", () => {
       /lb-1.*no server line for 192\.168\.55\.22/,
     ]);
   });
-  it("drift of the masters that were there before is not refused when one is added", () => {
+  it("drift on the existing masters is not refused when a master is added", () => {
     const { world: five } = removalPlanOf(5, []);
     const state = withCluster(five, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(0)) }));
     assert.deepEqual(refusals(state, fifth), []);
@@ -701,16 +702,16 @@ describe("adoption", () => {
 
 describe("the certificate authorities", () => {
   const { world, change } = removalPlanOf(4, [0]);
-  /** What the leaving first master and a staying one hold. */
+  /** Sets the CAs that the leaving first master and its successor hold. */
   const held = (leaving: MasterFacts["authority"], heir: MasterFacts["authority"]): World =>
     withMaster(withMaster(world, master(0), { authority: leaving }), master(2), { authority: heir });
 
-  it("the holder leaves: it hands over", () => assert.deepEqual(refusals(world, change), []));
-  it("the holder leaves and a survivor has a copy of all of it, or half", () => {
+  it("allows the holder to leave, because it hands over", () => assert.deepEqual(refusals(world, change), []));
+  it("allows the holder to leave if a remaining master has a full or partial copy", () => {
     assert.deepEqual(refusals(held(holdsAll, holdsAll), change), []);
     assert.deepEqual(refusals(held(holdsAll, holdsAll.slice(1)), change), []);
   });
-  it("two leave and both hold", () => {
+  it("two holders leave together", () => {
     const { world: five, change: two } = removalPlanOf(5, [0, 1]);
     assert.deepEqual(refusals(withMaster(five, master(1), { authority: holdsAll }), two, mastersOf(5)), []);
   });
@@ -727,7 +728,7 @@ describe("the certificate authorities", () => {
   ];
   for (const file of [serialPath, etcdPath])
     for (const [leaving, heir, good] of cases)
-      it(`${file}: ${leaving} leaves, ${heir || "an empty one"} stays`, () => {
+      it(`${file}: the leaving master has ${leaving}, and the remaining master has ${heir || "an empty one"}`, () => {
         const found = refusals(held([authorityFactsAt(file, leaving)], [authorityFactsAt(file, heir)]), change);
         refused(
           found,
@@ -738,7 +739,7 @@ describe("the certificate authorities", () => {
                 .slice(0, 1),
         );
       });
-  it("the files beside a serial are no serial", () => {
+  it("other files next to a serial file are not read as serials", () => {
     const beside = ["/etc/origin/master/ca.serial.txt.bak", "/etc/etcd/ca/serial.old", "/etc/etcd/ca/index.txt"];
     assert.deepEqual(
       refusals(
@@ -752,11 +753,11 @@ describe("the certificate authorities", () => {
     );
   });
 
-  describe("refused with what was found where", () => {
+  describe("refusals that report which CA was found on which host", () => {
     const foreign = sha256OfText("foreign");
     const short = (hash: string) => hash.slice(0, 12);
     const etcd = (over: Partial<MasterFacts["authority"][number]>) => authorityFactsAt(etcdPath, "0A", over);
-    it("two authorities on two hosts", () =>
+    it("two different CAs on two hosts", () =>
       refused(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
         new RegExp(
           `^etcd's CA .* is not one but several: master-0\\.example\\.com: /etc/etcd/ca, ca\\.crt ${short(ca.etcd)}; master-2\\.example\\.com: /etc/etcd/ca, ca\\.crt ${short(foreign)}; move away`,
@@ -765,7 +766,7 @@ describe("the certificate authorities", () => {
           `^etcd's CA .* is not the cluster's: found master-2\\.example\\.com: .*${short(foreign)}; .* on master-1\\.example\\.com \\(${short(ca.etcd)}\\), master-2`,
         ),
       ]));
-    it("two authorities in the two places of one host", () => {
+    it("two different CAs in the two locations on one host", () => {
       const slip = authorityFactsAt("/etc/origin/master/etc/etcd/ca/serial", "01", { certificate: [foreign] });
       refused(refusals(held([...holdsAll, slip], []), change), [
         new RegExp(
@@ -774,7 +775,7 @@ describe("the certificate authorities", () => {
         /is not the cluster's: found master-0\.example\.com: \/etc\/origin\/master\/etc\/etcd\/ca/,
       ]);
     });
-    it("one that a survivor does not trust", () => {
+    it("a CA that a remaining master does not trust", () => {
       const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
       refused(refusals(state, change), [
         new RegExp(
@@ -783,7 +784,7 @@ describe("the certificate authorities", () => {
         /^etcd's CA .* is another on master-3\.example\.com \(not there\); move/,
       ]);
     });
-    it("trusted as one of a bundle", () =>
+    it("a CA that is trusted as part of a bundle is accepted", () =>
       assert.deepEqual(
         refusals(
           withMaster(world, master(3), { trust: { openshift: [ca.openshift], etcd: [foreign, ca.etcd] } }),
@@ -791,7 +792,7 @@ describe("the certificate authorities", () => {
         ),
         [],
       ));
-    it("without its key or certificate, and nobody else has it", () => {
+    it("a CA that lacks its key or certificate, and has no copy on another host", () => {
       refused(refusals(held([holdsAll[0] ?? assert.fail(), etcd({ key: false })], []), change), [
         /^master-0\.example\.com leaves and holds etcd's CA .* without its ca\.key \(.*\), and no other master holds it: put it back/,
       ]);
@@ -803,28 +804,28 @@ describe("the certificate authorities", () => {
       ["large", /: it is larger than 64 MiB or has more than 5000 files; copy/],
       ["", /: what it holds could not be read whole; copy/],
     ] as const) {
-      it(`a tree that cannot be handed over: ${digest}`, () =>
+      it(`a CA folder that cannot be handed over: ${digest}`, () =>
         refused(refusals(held([etcd({ digest })], []), change), [why]));
-      it(`and the successor has it by hand: ${digest}`, () =>
+      it(`such a folder is accepted if it was copied to the successor manually: ${digest}`, () =>
         assert.deepEqual(
           refusals(withMaster(held([etcd({ digest })], []), master(1), { authority: [etcd({})] }), change),
           [],
         ));
     }
-    it("no openssl on a master that takes over; where nothing is taken over it is not needed", () => {
+    it("openssl is required only on a master that takes over a CA", () => {
       const without = (n: number) => withMaster(world, master(n), { openssl: false });
       refused(refusals(without(2), change), [/^master-2\.example\.com: openssl is not there to prove OpenShift's CA/]);
       refused(refusals(without(1), change), [/^master-1.* OpenShift's CA/, /^master-1.* etcd's CA/]);
       assert.deepEqual(refusals(without(0), change), []);
     });
-    it("nobody leaves: noted only", () => {
+    it("a problem only causes a note if no host leaves", () => {
       const { change: none } = removalPlanOf(4, []);
       const state = withMaster(world, master(2), { authority: [etcd({ certificate: [foreign] })] });
       const { refusals: no, notes } = judge(state, none, four);
       assert.deepEqual(no, []);
       refused(notes, [/^etcd 4 members/, /is not one but several/, /is not the cluster's/]);
     });
-    it("a holder that is not the first of the inventory: noted", () => {
+    it("a holder that is not first in the inventory causes a note", () => {
       const { world: state, change: last } = removalPlanOf(4, [3]);
       const { refusals: no, notes } = judge(
         withMaster(state, master(2), { authority: [authorityFactsAt(etcdPath, "0B")] }),
@@ -845,8 +846,9 @@ describe("the certificate authorities", () => {
   describe("the holder is gone", () => {
     const acknowledged = removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change;
     const gone = poweredOff(world, master(0));
-    it("and that cannot be acknowledged", () => refused(refusals(gone, acknowledged), lostAuthorities(0)));
-    it("but by its own name: told, with what is left to do", () => {
+    it("acknowledging that the host is gone is not enough", () =>
+      refused(refusals(gone, acknowledged), lostAuthorities(0)));
+    it("acknowledging authority-lost allows the change, and the manual steps are reported", () => {
       const lossy = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
       const { refusals: no, passing, notes, left } = judge(gone, lossy, four);
       assert.deepEqual([...no, ...passing], []);
@@ -855,16 +857,16 @@ describe("the certificate authorities", () => {
       );
       assert.match(left?.join("\n") ?? "", /a new authority for etcd: .*redeploy-ca\.yml/);
     });
-    it("unacknowledged, both are told", () =>
+    it("without an acknowledgement, both the lost CAs and the unreachable host are reported", () =>
       refused(refusals(gone, change), [...lostAuthorities(0), /^master-0\.example\.com leaves and cannot be reached/]));
-    it("a survivor holds one of the two", () =>
+    it("only the other CA is refused if a remaining master holds one of the two", () =>
       refused(
         refusals(withMaster(gone, master(2), { authority: holdsAll.slice(0, 1) }), acknowledged),
         lostAuthorities(0).slice(1),
       ));
-    it("a survivor holds both: whether they are as new cannot be told", () =>
+    it("nothing is refused if a remaining master holds both CAs", () =>
       assert.deepEqual(refusals(withMaster(gone, master(2), { authority: holdsAll }), acknowledged), []));
-    it("which is told", () => {
+    it("a note warns that the lost host may have had newer serials", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
         notes.filter((message) =>
@@ -873,7 +875,7 @@ describe("the certificate authorities", () => {
         2,
       );
     });
-    describe("and there are archives", () => {
+    describe("and it has archives", () => {
       const identity = { ...acknowledged.settings.backup, identity: "~/age.key" };
       const opened = { ...acknowledged, settings: { ...acknowledged.settings, backup: identity } };
       const stored = { sha256: sha256OfText("age"), bytes: 900 };
@@ -881,9 +883,9 @@ describe("the certificate authorities", () => {
         ...gone,
         archives: { [master(0)]: archives },
       });
-      it("both authorities in one", () =>
+      it("accepts both CAs from one archive", () =>
         assert.deepEqual(refusals(withArchives(archivedAuthorityOf(holdsAll)), acknowledged), []));
-      it("each in another", () =>
+      it("accepts each CA from a different archive", () =>
         assert.deepEqual(
           refusals(
             withArchives(archivedAuthorityOf(holdsAll.slice(1)), archivedAuthorityOf(holdsAll.slice(0, 1))),
@@ -891,12 +893,12 @@ describe("the certificate authorities", () => {
           ),
           [],
         ));
-      it("one of the two", () =>
+      it("refuses if the archives have only one of the two CAs", () =>
         refused(
           refusals(withArchives(archivedAuthorityOf(holdsAll.slice(0, 1))), acknowledged),
           lostAuthorities(0).slice(1),
         ));
-      it("without the key", () =>
+      it("refuses an archived CA without its key", () =>
         refused(
           refusals(
             withArchives(archivedAuthorityOf(holdsAll.map((authority) => ({ ...authority, key: false })))),
@@ -904,7 +906,7 @@ describe("the certificate authorities", () => {
           ),
           lostAuthorities(0),
         ));
-      it("of another cluster", () =>
+      it("refuses an archive from another cluster", () =>
         refused(
           refusals(
             withArchives(archivedAuthorityOf([authorityFactsAt(etcdPath, "0A", { certificate: [sha256OfText("x")] })])),
@@ -915,13 +917,13 @@ describe("the certificate authorities", () => {
             /^etcd's CA .* is not the cluster's: found \/srv\/backups\/.* \(of master-0\.example\.com\): \/etc\/etcd\/ca, ca\.crt/,
           ],
         ));
-      it("of another cluster than the CA that a survivor holds: it counts for nothing", () => {
+      it("ignores an archive from another cluster if a remaining master holds the CA", () => {
         const old = withArchives(
           archivedAuthorityOf([authorityFactsAt(etcdPath, "FF", { certificate: [sha256OfText("x")] })]),
         );
         assert.deepEqual(refusals(withMaster(old, master(1), { authority: holdsAll }), acknowledged), []);
       });
-      it("encrypted: with an identity only", () => {
+      it("uses an encrypted archive only if an identity is configured", () => {
         const state = withArchives({ ...archivedAuthorityOf(holdsAll), stored });
         refused(refusals(state, acknowledged), [
           /holds OpenShift's CA .*; archives in \.\/backups\/master-0\.example\.com are encrypted: name .*backup\.identity$/,
@@ -930,7 +932,7 @@ describe("the certificate authorities", () => {
         assert.deepEqual(refusals(state, opened), []);
       });
     });
-    it("neither etcd nor the cluster knows it any more", () => {
+    it("the holder is no longer in etcd or in the cluster", () => {
       const forgotten = withCluster(
         withEtcd(gone, ({ members }) => ({ members: members.slice(1) })),
         ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(0)) }),
@@ -940,7 +942,7 @@ describe("the certificate authorities", () => {
   });
 });
 
-describe("what may pass by itself, and nothing else", () => {
+describe("only problems that may clear by themselves are temporary refusals", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const readiness = { ready: false, asked: "/readyz", seen: "HTTP 500" };
   const status = (state: World, name: string, server: string, now: string) =>
@@ -985,20 +987,20 @@ describe("what may pass by itself, and nothing else", () => {
         assert.deepEqual(lasting, []);
         refused(passing, expected);
       });
-  it("well: nothing is waited for", () => assert.deepEqual(judge(world, change, four).passing, []));
-  it("the leaving one's API and server are nobody's to wait for", () => {
+  it("a healthy cluster has no temporary refusals", () => assert.deepEqual(judge(world, change, four).passing, []));
+  it("does not wait for the leaving master's API or server", () => {
     const state = status(withMaster(world, master(3), { readiness }), lb0, "master3", "DOWN");
     assert.deepEqual(judge(state, change, four).passing, []);
   });
   for (const now of ["MAINT", "DRAIN", "NOLB", "no check", "UP 1/2"])
-    it(`a survivor in ${now} is not waited for`, () =>
+    it(`does not wait for a remaining master whose server is ${now}`, () =>
       assert.deepEqual(judge(status(world, lb0, "master1", now), change, four).passing, []));
-  it("beside what lasts, each in its own list", () => {
+  it("temporary and permanent refusals are listed separately", () => {
     const { refusals: lasting, passing } = judge(unreachable(slow, lb0), change, four);
     refused(lasting, [/^the load balancer lb-0\.example\.com cannot be reached/]);
     refused(passing, [sentences.slow]);
   });
-  it("what lasts is no passing matter", () => {
+  it("a permanent problem is never a temporary refusal", () => {
     for (const state of [
       unreachable(world, master(1)),
       withEtcd(world, { healthy: false }, master(1)),
@@ -1017,7 +1019,7 @@ describe("what may pass by itself, and nothing else", () => {
 describe("the leaving host is gone", () => {
   const { world: whole } = removalPlanOf(4, [3]);
   const world = poweredOff(whole, master(3));
-  it("one that was retired earlier need not answer, once neither etcd nor the cluster knows it", () => {
+  it("a host that was retired earlier may be unreachable once it is in neither etcd nor the cluster", () => {
     const forgotten = withCluster(
       withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })),
       ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }),
@@ -1034,22 +1036,22 @@ describe("the leaving host is gone", () => {
         1,
       );
   });
-  it("acknowledged by its name", () =>
+  it("is allowed if that is acknowledged with the host's name", () =>
     assert.deepEqual(refusals(world, changeWithout(4, [3], [`host-gone:${master(3)}`])), []));
-  it("another host's name does not help", () =>
+  it("is refused if the acknowledgement has another host's name", () =>
     refused(refusals(world, changeWithout(4, [3], [`host-gone:${master(2)}`])), [/acknowledge `host-gone:master-3/]));
-  it("a survivor cannot be acknowledged to be gone", () => {
+  it("a remaining master cannot be acknowledged as gone", () => {
     const found = refusals(unreachable(whole, master(2)), changeWithout(4, [3], [`host-gone:${master(2)}`]));
     assert.ok(found.some((message) => /^master-2\.example\.com cannot be reached/.test(message)));
   });
 });
 
-describe("a decommission that was interrupted passes, wherever it was", () => {
+describe("an interrupted retirement passes the checks, at whichever step it stopped", () => {
   for (const [count, leaving, leader] of [
     [4, [3], 3],
     [5, [1, 4], 4],
   ] as const)
-    it(`${count}→${count - leaving.length}, before each step and behind the last`, () => {
+    it(`${count}→${count - leaving.length} masters, before each step and after the last`, () => {
       const { change } = removalPlanOf(count, leaving);
       let world = healthyWorld(count, leavingHostNames(change), leader);
       let steps = 0;
@@ -1062,12 +1064,12 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
       assert.deepEqual(refusals(world, change, mastersOf(count)), []);
       assert.ok(steps > 20);
     });
-  it("Preflight's own list is up to date by then", () => {
+  it("passes if Preflight's stored list of masters already lacks the leaving master", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     assert.deepEqual(refusals(half, change, mastersOf(3)), []);
   });
-  it("two alarms, and the risks that are still not acknowledged, each in a sentence of its own", () => {
+  it("two alarms and each unacknowledged risk are reported in separate sentences", () => {
     const { world, change } = removalPlanOf(3, [2]);
     const half = withEtcd(world, ({ members }) => ({
       members: members.slice(0, 2),
@@ -1083,7 +1085,7 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
       /^2 masters are left: acknowledge `even-members` to accept it$/,
     ]);
   });
-  it("alarms that could not be asked: the member is not healthy", () => {
+  it("a member whose alarms cannot be queried counts as unhealthy", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     const state = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
@@ -1091,7 +1093,7 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
       /^the etcd member on master-1\.example\.com is not healthy \(Error: context deadline exceeded\): .*; repair it first, or retire/,
     ]);
   });
-  it("an alarm is refused all the same", () => {
+  it("an alarm is still refused", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const half = withEtcd(world, ({ members }) => ({
       members: members.slice(0, 3),
@@ -1109,7 +1111,7 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
 
 describe("notes", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  it("one master is left", () => {
+  it("warns if only one master is left", () => {
     const { world: two, change: last } = removalPlanOf(2, [1], ["below-three-masters"]);
     assert.deepEqual(judged(two, last, mastersOf(2)), {
       refusals: [],
@@ -1124,19 +1126,19 @@ describe("notes", () => {
     });
   });
   const notes = (state: World) => judge(state, change, four).notes.join("\n");
-  it("a node that cannot be reached", () => {
+  it("reports a node that cannot be reached", () => {
     assert.match(
       notes(unreachable(world, node0)),
       /^the node node-0\.example\.com cannot be reached \(.*\): its flannel endpoints stay/m,
     );
     assert.deepEqual(refusals(unreachable(world, node0), change), []);
   });
-  it("no statistics", () =>
+  it("reports a load balancer without statistics", () =>
     assert.match(
       notes(withBalancer(world, lb0, { stats: undefined })),
       /^lb-0\.example\.com: haproxy's statistics cannot be read/m,
     ));
-  it("a load balancer of kind: command, where an API will be restarted", () => {
+  it("reports a load balancer of `kind: command` if an API will be restarted", () => {
     const f5 = { kind: "command" as const, set: "s", verify: "v", apiPort: 8443, environment: {} };
     const withF5 = (wanted: Change): Change => ({
       ...wanted,
@@ -1150,7 +1152,7 @@ describe("notes", () => {
     const adopted = removalPlanOf(4, []);
     assert.doesNotMatch(judge(adopted.world, withF5(adopted.change), four).notes.join("\n"), expected);
   });
-  it("a haproxy that loses connections, and one that does not", () => {
+  it("reports a haproxy only if it will drop connections", () => {
     assert.match(
       notes(withBalancer(world, lb0, { version: "1.5.18" })),
       /^lb-0\.example\.com: haproxy 1\.5\.18 cannot reload without dropping/m,

@@ -1,4 +1,4 @@
-/** A host's file tree below a temporary folder, with its own mount table and accounts. The real scripts run on it. */
+/** A host's file tree in a temporary folder, with its own mount table and accounts, for running the real scripts. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -60,7 +60,7 @@ export class CredentialTree extends PlayedHost {
     return credentialFacts(stdout, table);
   }
 
-  /** A host that takes standard input, and only scripts that are confined to the tree. */
+  /** Returns a host that accepts standard input, and only runs scripts that are confined to the tree. */
   remote(shell = "dash"): RemoteHost {
     const run = async (script: string, { stdin = "", ok }: CommandOptions) => {
       assert.ok(script.includes(this.root), script);

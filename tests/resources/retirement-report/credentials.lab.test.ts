@@ -1,6 +1,6 @@
 /**
- * Which credentials are on a host, by the real sh and openssl over a tree of keys that were made for it; the reader on
- * hostile answers; the table and the administrator's page.
+ * Tests the search for credentials with the real sh and openssl on generated keys, the parser on malicious output, and
+ * that docs/rotate.md matches the table of credentials.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -18,7 +18,7 @@ const table = credentialTable(name, "/backup");
 const host = new PlayedHost([...listingTools, "openssl"]);
 const tree = (path: string): string => host.at("root", path);
 
-/** A certificate with its key; gives both texts. */
+/** Creates a certificate and its key, and returns both texts. */
 function certificate(path: string, subject: string): { key: string; crt: string } {
   mkdirSync(join(tree(path), ".."), { recursive: true });
   execFileSync(
@@ -63,7 +63,7 @@ after(() => host.remove());
 
 describe("a host with keys", () => {
   for (const shell of shells) {
-    it(`by ${shell}: what is there, whose it is and until when; no key`, async () => {
+    it(`with ${shell}, lists the credentials with their subjects and expiry dates, but never a key`, async () => {
       const { code, stdout, stderr } = await host.run(credentialsScript(table, host.at("root")), shell);
       assert.deepEqual([code, stderr], [0, ""]);
       const { found, openssl, whole } = credentialFacts(stdout, table);
@@ -95,9 +95,9 @@ describe("a host with keys", () => {
       assert.doesNotMatch(all, /LABCANARY|PRIVATE|BEGIN/);
       assert.doesNotMatch(all, /[A-Za-z0-9+/]{60}/, "nothing that looks like a key in base64");
     });
-    it(`${shell} takes it`, () => assert.equal(syntaxOf(credentialsScript(table), shell), ""));
+    it(`${shell} accepts the script`, () => assert.equal(syntaxOf(credentialsScript(table), shell), ""));
   }
-  it("without openssl: what is there, and that nobody could look into it", async () => {
+  it("without openssl, lists the files and reports that they could not be inspected", async () => {
     const bare = new PlayedHost(listingTools);
     try {
       const { stdout } = await bare.run(credentialsScript(table, host.at("root")));
@@ -107,20 +107,20 @@ describe("a host with keys", () => {
       bare.remove();
     }
   });
-  it("a host without any", async () => {
+  it("finds nothing on a host without credentials", async () => {
     const { stdout } = await host.run(credentialsScript(table, host.at("nothing")));
     assert.deepEqual(credentialFacts(stdout, table), { found: [], openssl: true, whole: true });
   });
 });
 
-describe("an answer that is not to be trusted", () => {
+describe("untrusted output from a host", () => {
   const read = (...lines: string[]) => credentialFacts(probed({ credentials: lines.join("\n") }), table).found;
-  it("what is not of the form is left out", () =>
+  it("malformed lines are ignored", () =>
     assert.deepEqual(
       read("file 99 /x", "file 0 relative", "subject=CN=nobody", "folder 0 many /x", "file 0", "folder 0 0 /etc/empty"),
       [],
     ));
-  it("subjects are escaped and cut, dates are dates", () => {
+  it("subjects are escaped and truncated, and dates are validated", () => {
     const [credential] = read("file 0 /etc/a", `subject=CN=\x1b[2J${"x".repeat(290)}`, "notAfter=yesterday");
     assert.equal(credential?.subject?.slice(0, 12), "CN=\\x1b[2Jxx");
     assert.equal(credential.subject.length, 200);
@@ -128,7 +128,7 @@ describe("an answer that is not to be trusted", () => {
     assert.equal(read("file 0 /etc/a", "notAfter=Nov  3 10:00:00 2028 GMT")[0]?.notAfter, "2028-11-03T10:00:00.000Z");
     assert.equal(read("file 0 /etc/a", "subject= CN=of openssl 1.0")[0]?.subject, "CN=of openssl 1.0");
   });
-  it("a certificate counts for the file before it only, and a file counts once", () => {
+  it("a certificate belongs only to the preceding file, and each file is counted once", () => {
     const found = read("file 0 /a", "subject=CN=a", "file 1 /b", "file 2 /a", "subject=CN=forged");
     assert.deepEqual(
       found.map(({ path, subject }) => [path, subject]),
@@ -138,7 +138,7 @@ describe("an answer that is not to be trusted", () => {
       ],
     );
   });
-  it("no more than the answer's first lines are read; one that ended early is no whole one", () => {
+  it("only a limited number of lines is read, and truncated output is marked as incomplete", () => {
     const long = Array.from({ length: 11_000 }, (_, n) => `file 0 /${n}`);
     assert.equal(read(...long).length, 10_000);
     assert.equal(credentialFacts("", table).whole, false);
@@ -150,10 +150,10 @@ describe("docs/rotate.md", () => {
   const named = credentialTable("<host>", "<backup.directory>").flatMap(
     ({ files = [], folders = [], searched = [] }) => [...searched, ...files, ...folders],
   );
-  it("names every path of the table", () => {
+  it("lists every path in the table of credentials", () => {
     for (const path of named) assert.ok(page.includes(`\`${path}\``), path);
   });
-  it("and no other path as a credential", () => {
+  it("lists no other path as a credential", () => {
     const section = /^## What is on the host\?$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
     const documented = [...section.matchAll(/`(~?\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
     assert.deepEqual(

@@ -1,7 +1,4 @@
-/**
- * `credentials: destroy`: the real scripts on files that were made for it below a folder of their own, and who may not
- * be touched.
- */
+/** Tests `credentials: destroy` with the real scripts on generated files, and which hosts must not be changed. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import {
@@ -55,7 +52,7 @@ const change: Change = {
   ...before.change,
   settings: { ...before.change.settings, credentials: "destroy" },
 };
-/** As the chain leaves the hosts. */
+/** The Change after all earlier resources have run. */
 const retiredChange = declaredResources(retirementChain, change.settings)
   .filter(({ kind }) => kind.always !== true)
   .reduce((world, { kind, inputs }) => kind.plan(world, change, inputs).reduce(worldAfter, world), before.world);
@@ -63,7 +60,7 @@ const facts = retiredChange.hosts[name];
 const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
 const known: RememberedHosts = { [name]: { machine } };
 
-/** On the host, below the folder. */
+/** Files on the fake host, by their paths below the temporary folder. */
 const saved = {
   "/etc/origin/master/admin.kubeconfig": "admin",
   "/etc/origin/master/ca.key": "ca key",
@@ -95,7 +92,7 @@ const at = (path: string): string => join(root(), path);
 const there = (paths: object): string[] => Object.keys(paths).filter((path) => existsSync(at(path)));
 const archive = (): string => host.at("archive", name, `${name}-20261123-101500-abc123.tar.gz`);
 
-/** An archive with its manifest, as `backup/apply-archive.ts` writes it. */
+/** Creates an archive and its manifest in the same format as `backup/apply-archive.ts`. */
 function archived(files: Readonly<Record<string, string>>, more: object = {}, file = archive()): void {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, `archive of ${Object.keys(files).join()}`);
@@ -129,7 +126,7 @@ const context = (world: World = retiredChange, more: object = {}): StepContext =
     look: (asked: Change) => Promise.resolve({ world, change: asked }),
     host: (asked: string) => {
       const run = (script: string) => {
-        // never on this machine's own files
+        // The scripts must never run on this machine's own files.
         assert.ok(asked === name && script.includes(`cd ${root()}/ ||`), script);
         return host.run(script);
       };
@@ -156,7 +153,7 @@ afterEach(() => {
 });
 
 describe("on the host", () => {
-  it("what an archive holds is destroyed, everything else is as it was, and a second time nothing is to be done", async () => {
+  it("destroys only the files that an archive holds, and a second run has nothing to do", async () => {
     await destroy();
     assert.deepEqual(there(saved), []);
     assert.deepEqual(there(unsaved), Object.keys(unsaved));
@@ -169,21 +166,21 @@ describe("on the host", () => {
     await destroy();
     assert.match(lines.at(-1) ?? "", /left there/);
   });
-  it("killed in the middle: the next run does the rest", async () => {
+  it("the next run finishes after a kill", async () => {
     const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     await host.run(destroyFilesScript(machine, files.slice(0, 3), root()));
     assert.ok(there(saved).length > 0 && there(saved).length < Object.keys(saved).length);
     await destroy();
     assert.deepEqual(there(saved), []);
   });
-  it("nothing is there: nobody need permit anything", async () => {
+  it("skips the permission check if there are no credentials", async () => {
     host.remove();
     host = new PlayedHost(listingTools);
     host.file("root/proc/mounts", localMounts);
     await destroy(before.world);
     assert.deepEqual(lines, [`${name}: none of the credentials that may be destroyed is there`]);
   });
-  it("what cannot be destroyed is told, with the command", async () => {
+  it("reports files that cannot be destroyed, with the command to do it manually", async () => {
     host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
     await assert.rejects(destroy(), ({ message }: Error) => {
       assert.match(message, /^9 files with credentials are still on master-3\.example\.com \(shred: .*not permitted/);
@@ -195,7 +192,7 @@ describe("on the host", () => {
     });
   });
   for (const shell of shells)
-    it(`by ${shell}: on another machine, or with another content, nothing is touched`, async () => {
+    it(`with ${shell}, changes nothing on another machine or if the content differs`, async () => {
       const files = hashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
       assert.equal(files.length, 12);
       const other = await host.run(destroyFilesScript("0".repeat(32), files, root()), shell);
@@ -208,12 +205,12 @@ describe("on the host", () => {
       });
       assert.deepEqual(there(saved), Object.keys(saved));
     });
-  it("a file stays if the archive has its content only under another name", async () => {
+  it("a file is kept if the archive has its content only under another name", async () => {
     host.file("root/etc/origin/master/copy.key", "ca key");
     await destroy();
     assert.equal(host.read("root/etc/origin/master/copy.key"), "ca key");
   });
-  it("a file stays if its folder has become a network mount since it was listed", async () => {
+  it("a file is kept if its folder has become a network mount since it was listed", async () => {
     const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
     const { stderr } = await host.run(destroyFilesScript(machine, files, root()));
@@ -221,7 +218,7 @@ describe("on the host", () => {
     assert.match(stderr, /^\/root\/\.kube\/config is not on a local file system$/m);
   });
   for (const shell of shells)
-    it(`by ${shell}: a user's file is overwritten, but not through a link that was made since`, async () => {
+    it(`with ${shell}, overwrites a user's file, but not through a link that was created later`, async () => {
       const path = "/home/ops/.kube/config";
       const script = destroyFilesScript(machine, [{ path, sha256: sha256("same"), inUserHome: true }], root());
       const victim = host.file("root/opt/config", "same");
@@ -244,7 +241,7 @@ describe("on the host", () => {
       assert.deepEqual([existsSync(at(path)), readFileSync(open, "latin1").startsWith("same")], [false, false]);
       closeSync(open);
     });
-  it("a host cannot name a file that the table does not mean", () => {
+  it("a host cannot add a file that is not in the table of credentials", () => {
     const paths = ["/etc/passwd", "/root/.ssh/authorized_keys", "/etc/etcd/../passwd", "/etc/etcd/peer.key"];
     const files = [
       ...paths.map((path) => `file 0 ${path}\nsha256 ${sha256("")}`),
@@ -269,7 +266,7 @@ describe("nothing is destroyed", () => {
     host.file(`${archive()}.json`, "{}");
     await refused(/no archive of it in .* is whole/);
   });
-  it("where the archive was altered, unless an older one is whole", async () => {
+  it("if the archive was altered, unless an older one is intact", async () => {
     writeFileSync(archive(), "altered");
     await refused(/no archive of it in .* is whole/);
     const older = host.at("archive", name, `${name}-20261120-101500-abc123.tar.gz`);
@@ -280,7 +277,7 @@ describe("nothing is destroyed", () => {
       ["/etc/origin/master/ca.key"],
     );
   });
-  it("by the archive of another machine", async () => {
+  it("if the archive is from another machine", async () => {
     archived(saved, { machineId: "0".repeat(32) });
     await refused(/no archive of it/);
   });
@@ -362,7 +359,7 @@ describe("the plan", () => {
     assert.match(commands, /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* +# only private keys$/m);
     assert.doesNotMatch(commands, /\.ssh|\/backup|\/tmp|\/var\/lib\/etcd/);
   });
-  it("with keep, or for a host that cannot be reached, it only reports", () => {
+  it("only reports with `credentials: keep`, or if the host is unreachable", () => {
     for (const [world, of] of [
       [before.world, keeps],
       [unreachable(before.world, name), change],
@@ -372,17 +369,17 @@ describe("the plan", () => {
         [["report", false]],
       );
   });
-  it("the backup of the host that leaves holds what lies elsewhere, and only that one's", () => {
+  it("only the leaving host's backup includes credentials outside the usual folders", () => {
     const backups = (of: Change) => planBackups(before.world, of).map((step) => step.withCredentials === true);
     assert.deepEqual(backups(change), [true, false, false, false]);
     assert.deepEqual(backups(keeps), [false, false, false, false]);
   });
-  it("its line on the page says so", () => {
+  it("the plan's summary line mentions the destruction", () => {
     const line = (of: Change) => retirementReport.summarize(planReport(before.world, of), before.world, of).on;
     assert.equal(line(keeps), "Nodes and controllers; who still names master-3; credentials there");
     assert.equal(line(change), "Nodes and controllers; who still names master-3; credentials there are destroyed");
   });
-  it("the key is no input of any resource: setting it changes none by itself", () => {
+  it("the setting is not an input of any resource, so changing it alone causes no update", () => {
     const inputs = (settings: Change["settings"]) =>
       declaredResources(retirementChain, settings).map((declared) => declared.inputs);
     assert.deepEqual(inputs(change.settings), inputs(keeps.settings));

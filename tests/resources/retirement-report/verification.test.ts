@@ -1,7 +1,4 @@
-/**
- * What is told of the cluster at the end of a run. Answers, hosts and the clock are played; the lab's tests have the
- * real cluster.
- */
+/** Tests the verification of the cluster at the end of a run, with fake hosts and a fake clock. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { noteHeartbeats } from "../../../providers/actions/collect-cluster.ts";
@@ -27,12 +24,12 @@ const clusterNodes = [master(0), master(1), master(2), "node-0.example.com"];
 const stopped = "Kubelet stopped posting node status.";
 const secondsSinceStart = (): number => (Date.now() - begun) / 1000;
 const time = (at: number): string => new Date(begun + at * 1000).toISOString().replace(/\.\d+Z/, "Z");
-/** Every ten seconds, as a kubelet of 3.11 is heard. */
+/** Returns the time of the last heartbeat. A 3.11 kubelet sends one every 10 s. */
 const beat = (): string => time(Math.floor(secondsSinceStart() / 10) * 10);
 const leaseObject = (name: string, at = secondsSinceStart()): string =>
   `${name}|${JSON.stringify({ holderIdentity: master(0), renewTime: time(at) })}\n`;
 
-/** The cluster as it answers; a test changes one thing of it. */
+/** A healthy fake cluster. Each test changes one aspect of it. */
 class FakeCluster {
   node: (name: string) => string = (name) => `${name}|True|${beat()}|kubelet is posting ready status|\n`;
   names: readonly string[] = clusterNodes;
@@ -90,32 +87,32 @@ beforeEach(() => {
 afterEach(() => mock.timers.reset());
 
 describe("the plan", () => {
-  it("one step when somebody leaves, with the last start of an API", () => {
+  it("has one step with the time of the latest API start if a host leaves", () => {
     const steps = planProof(world, change);
     assert.equal(steps.length, 1);
     assert.ok(steps[0]?.do === "prove-cluster" && steps[0].since === startedAt);
     assert.match(steps[0].title, /every Node is Ready.*120 s at most; nothing is changed$/);
   });
-  it("none when nobody does", () => assert.deepEqual(planProof(healthyWorld(4), changeWithout(4, [])), []));
+  it("is empty if no host leaves", () => assert.deepEqual(planProof(healthyWorld(4), changeWithout(4, [])), []));
 });
 
-describe("all is well", () => {
-  it("when every Node was heard again and every lease was renewed", async () => {
+describe("the verification succeeds", () => {
+  it("when every Node has sent a new heartbeat and every lease was renewed", async () => {
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() >= 10 && secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
   });
-  it("at once where the Nodes were heard long after the last API started", async () => {
+  it("immediately if the last heartbeats are much later than the latest API start", async () => {
     cluster.node = (name) => `${name}|True|${time(0)}||\n`;
     cluster.since = begun / 1000 - 100;
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() < 10);
   });
-  it("by the Nodes' own leases, where their conditions are written every five minutes", async () => {
+  it("using the Nodes' leases if their conditions are only written every five minutes", async () => {
     cluster.node = (name) => `${name}|True|2020-01-01T00:00:00Z||\n`;
     cluster.parts = () => ({ beats: [clusterNodes.map((name) => `${name}|${beat()}\n`).join(""), 0] });
     assert.deepEqual(await cluster.proved(), []);
   });
-  it("after a while, where a Node comes back", async () => {
+  it("after a wait if a Node becomes Ready again", async () => {
     cluster.node = (name) =>
       name === master(1) && secondsSinceStart() < 60
         ? `${name}|Unknown|${time(0)}|${stopped}|\n`
@@ -125,19 +122,19 @@ describe("all is well", () => {
   });
 });
 
-describe("heartbeats that were noted after the last restart", () => {
-  it("spare the wait for a further one where each Node was heard since", async () => {
+describe("heartbeats that were recorded after the last restart", () => {
+  it("avoid a further wait if each Node has sent a newer one", async () => {
     await noteHeartbeats(cluster.context);
     mock.timers.tick(10_000);
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
   });
-  it("prove nothing by themselves", async () => {
+  it("are not sufficient on their own", async () => {
     cluster.node = (name) => `${name}|True|${name === master(2) ? time(0) : beat()}||\n`;
     await noteHeartbeats(cluster.context);
     assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
   });
-  it("are none where the cluster did not answer, and the proof waits as without them", async () => {
+  it("are missing if the cluster did not answer, so the verification waits as usual", async () => {
     cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1] });
     await noteHeartbeats(cluster.context);
     cluster.parts = () => ({});
@@ -152,12 +149,12 @@ describe("a Node", () => {
     cluster.node = (name) =>
       names.includes(name) ? `${name}|Unknown|${time(-90)}|${stopped}|\n` : `${name}|True|${beat()}||\n`;
   };
-  it("that is NotReady is told after two minutes", async () => {
+  it("that is NotReady is reported after two minutes", async () => {
     down(master(1));
     assert.deepEqual(await cluster.proved(), ["master-1.example.com is NotReady: Kubelet stopped posting node status"]);
     assert.ok(secondsSinceStart() >= 120 && secondsSinceStart() < 130, `after ${secondsSinceStart()} s`);
   });
-  it("that was before this run is not waited for", async () => {
+  it("that was already NotReady before this run is not waited for", async () => {
     down(master(1));
     cluster.before = { pods: {}, nodes: { ...cluster.before.nodes, [master(1)]: false } };
     assert.deepEqual(await cluster.proved(), [
@@ -165,7 +162,7 @@ describe("a Node", () => {
     ]);
     assert.ok(secondsSinceStart() < 30);
   });
-  it("and 299 others share a sentence", async () => {
+  it("and 299 others with the same problem are reported in one sentence", async () => {
     const many = Array.from({ length: 300 }, (_, n) => `node-${n}`);
     cluster.names = [...clusterNodes, ...many];
     down(...many);
@@ -173,13 +170,13 @@ describe("a Node", () => {
       "node-0, node-1, node-2 and 297 more are NotReady: Kubelet stopped posting node status",
     ]);
   });
-  it("that is called Ready and not heard any more is told", async () => {
+  it("that is Ready but sends no heartbeats is reported", async () => {
     cluster.node = (name) => `${name}|True|${name === master(2) ? "2020-01-01T00:00:00Z" : beat()}||\n`;
     assert.deepEqual(await cluster.proved(), [
       "master-2.example.com is called Ready, but sent no heartbeat since the last API restarted; look at the node service there",
     ]);
   });
-  it("that is gone is told, unless it is the one that leaves", async () => {
+  it("that is gone is reported, unless it belongs to the leaving host", async () => {
     cluster.names = clusterNodes.slice(1);
     assert.deepEqual(await cluster.proved(), [
       "master-0.example.com was Ready before this run, and the cluster has no such Node any more",
@@ -187,7 +184,7 @@ describe("a Node", () => {
   });
 });
 
-it("a lease that nobody renews is told", async () => {
+it("a lease that is not renewed is reported", async () => {
   cluster.scheduler = () => leaseObject("kube-scheduler", 0);
   const [trouble = "", ...more] = await cluster.proved();
   assert.match(trouble, /^the lease kube-scheduler is with master-0\.example\.com, which did not renew it for 12\d s$/);
@@ -196,14 +193,14 @@ it("a lease that nobody renews is told", async () => {
 
 describe("pods that are Pending", () => {
   const reason = "0/4 nodes are available: 1 Insufficient cpu, 3 node(s) didn't match node selector.";
-  it("for one that the drain moved are told with the scheduler's reason, others are not", async () => {
+  it("are reported with the scheduler's reason only if they replace an evicted pod", async () => {
     cluster.pending = `default|router-1-new|ReplicationController|router-1|False||${reason}|\ndemo|old|ReplicaSet|other|False||${reason}|\n`;
     assert.deepEqual(await cluster.proved(), [
       `default/router-1-new, in place of a pod that the drain moved, is Pending: ${reason.slice(0, -1)}`,
     ]);
     assert.ok(secondsSinceStart() >= 30 && secondsSinceStart() < 60, "the scheduler may think again");
   });
-  it("… and with what their containers wait for, once they have a Node", async () => {
+  it("are reported with their containers' waiting reason once they have a Node", async () => {
     cluster.pending = "default|router-1-new|ReplicationController|router-1|True|ErrImagePull||\n";
     assert.deepEqual(await cluster.proved(), [
       "default/router-1-new, in place of a pod that the drain moved, is Pending: ErrImagePull",
@@ -212,7 +209,7 @@ describe("pods that are Pending", () => {
   });
 });
 
-it("a cluster that cannot be asked fails nothing; every master is tried", async () => {
+it("an unreachable cluster does not fail the run, and every master is tried", async () => {
   cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1], leaders: ["", 1] });
   const troubles = await cluster.proved();
   assert.deepEqual(troubles, [

@@ -8,7 +8,7 @@ import { onlyStep } from "../plan-helpers.ts";
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the kubernetes service: waits for exactly the survivors", () => {
+  it("waits until the kubernetes service lists exactly the remaining masters", () => {
     const step = onlyStep(planEndpoints(world, change));
     assert.ok(step.do === "await-endpoints");
     assert.deepEqual(step.addresses, ["192.168.55.12", "192.168.55.13", "192.168.55.8"]);

@@ -1,4 +1,4 @@
-/** How an API's address is taken out of the `kubernetes` service, and through whom: etcd may run elsewhere. */
+/** Tests how an API's address is removed from the `kubernetes` service, and on which hosts the commands run. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withdrawEndpoint } from "../../../providers/actions/apply-withdraw-endpoint.ts";
@@ -14,7 +14,7 @@ import { master, removalPlanOf } from "../../support/world.ts";
 const [m0, m1, m2, m3] = [0, 1, 2, 3].map(master) as [string, string, string, string];
 const { change } = removalPlanOf(4, [3]);
 
-/** The same change, with members of etcd on these masters alone. */
+/** Returns the Change with etcd members on only these masters. */
 const withMembersOn = (...members: readonly string[]): Change =>
   withStaying(
     change,
@@ -26,7 +26,7 @@ const withMembersOn = (...members: readonly string[]): Change =>
     ),
   );
 
-/** What each host is asked for, in order: `lease` and `endpoint`. */
+/** Returns the commands (`lease` and `endpoint`) that each host receives, in order. */
 async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked: string[]; said: string[] }> {
   const [all, lines]: [string[], string[]] = [[], []];
   const host = (called: string, address: string) => ({
@@ -46,12 +46,12 @@ async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked
   return { asked: all, said: lines };
 }
 
-describe("an API's address goes out of the kubernetes service", () => {
-  it("through one other master, which has a member of etcd too", async () => {
+describe("an API's address is removed from the kubernetes service", () => {
+  it("through one other master that also runs an etcd member", async () => {
     assert.deepEqual((await asked(m0, change)).asked, [`${m1}: lease, endpoint`]);
     assert.deepEqual((await asked(m3, change)).asked, [`${m0}: lease, endpoint`]);
   });
-  it("with etcd on hosts of its own: the lease through one of them, the endpoint through a master", async () => {
+  it("with separate etcd hosts, through an etcd host for the lease and through a master for the endpoint", async () => {
     const [name, address] = ["etcd-0.example.com", "192.0.2.50"];
     const apart = withStaying(change, {
       ...stayingHosts(withMembersOn()),
@@ -59,11 +59,11 @@ describe("an API's address goes out of the kubernetes service", () => {
     });
     assert.deepEqual((await asked(m0, apart)).asked, [`${name}: lease`, `${m1}: endpoint`]);
   });
-  it("with etcd on some masters: rather through one of those", async () => {
+  it("preferably through a master that runs etcd, if only some masters do", async () => {
     assert.deepEqual((await asked(m0, withMembersOn(m0, m2))).asked, [`${m2}: lease, endpoint`]);
     assert.deepEqual((await asked(m0, withMembersOn(m0))).asked, [`${m0}: lease`, `${m1}: endpoint`]);
   });
-  it("what fails is told with what it means, and ends nothing", async () => {
+  it("a failure is reported with its consequence, and does not stop the run", async () => {
     const { said } = await asked(m0, change, m1);
     assert.deepEqual(said, [`pods may be sent to the API of ${m0} for up to 25 s after its end: it is away`]);
   });
@@ -71,7 +71,7 @@ describe("an API's address goes out of the kubernetes service", () => {
 
 const [own, other, third] = ["192.0.2.1", "192.0.2.10", "192.0.2.11"];
 const three = [other, third, own];
-/** The service's addresses at each look, the exit status of each patch, the places patched, and the script's status. */
+/** Each case: a title, the addresses at each query, each patch's exit status, the patched indexes, the final status. */
 const races: [string, string[][], number[], number[], number][] = [
   ["it is still there", [three], [0], [2], 0],
   ["it is gone before the look", [[other, third]], [], [], 0],

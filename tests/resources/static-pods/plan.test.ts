@@ -7,7 +7,7 @@ import { master, removalPlanOf, withMaster } from "../../support/world.ts";
 describe("when an earlier run did some or all of the work", () => {
   const { world, change } = removalPlanOf(4, [3]);
 
-  it("the manifest is there and nothing listens: it goes", () =>
+  it("moves the API's manifest even if nothing listens on its port", () =>
     assert.deepEqual(
       planStaticPods(withMaster(world, master(3), { pods: ["apiserver.yaml"], listeners: [] }), change)[0]?.commands,
       [

@@ -35,10 +35,7 @@ export const asRepaired = (
 
 const memberCountRisks = ["below-three-masters", "even-members"];
 
-/**
- * Returns the text that follows "repair it" in a refusal and offers to retire the broken masters instead. The text is
- * empty if the quorum does not allow that, if etcd has dedicated hosts, or if the cluster is not adopted yet.
- */
+/** Returns the end of a "repair it" sentence that offers to retire the broken masters, or "" if that is not possible. */
 export function orRetireInstead(world: World, change: Change, before: HostAddresses | undefined): string {
   const broken = brokenHosts(world, change);
   const some = [...broken.etcd];

@@ -1,4 +1,4 @@
-/** What Preflight tells of an inventory with templates, repeated variables, or the lines of a scale-up. */
+/** Tests Preflight's notes about an inventory with templates, duplicate variables, or lines left by a scale-up. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isLeaving } from "../../providers/engine/model/change-hosts.ts";
@@ -16,14 +16,14 @@ const judgedInventory = (text: string, before: Readonly<Record<string, string>> 
 describe("an ansible_host that is a template", () => {
   const alias = `${inventoryText(3)}[new_masters]\nm3\n`;
 
-  it("does not hide a host that is there by its name: its lines go", () => {
+  it("does not prevent the removal of a host that is listed by its name", () => {
     const text = `${inventoryText(4)}[x]\nmaster-3.example.com ansible_host="{{ lookup('dig', inventory_hostname) }}"\n`;
     assert.deepEqual(judgedInventory(text), []);
     const [step] = planInventory({ ...world, inventory: inventoryOfFile("/h", text) }, change);
     assert.equal(step?.do === "edit-inventory" && step.edit.after, `${inventoryText(3)}[x]\n`);
   });
 
-  it("is told where only it could lead to the host, of a line and of a group, without its value", () => {
+  it("is reported, without its value, if it may hide the leaving host, both as a host and as a group variable", () => {
     for (const text of [
       `${alias}[x]\nm3 ansible_host="{{ canary }}"\n`,
       `${alias}[x]\nm3\n[x:vars]\nansible_host={{ canary }}\n`,
@@ -39,7 +39,7 @@ describe("an ansible_host that is a template", () => {
     }
   });
 
-  it("is not told of a host that has left already, nor where the address is plain", () => {
+  it("is not reported if the host has already left, or if the address is not a template", () => {
     const text = `${alias}[x]\nm3 ansible_host="{{ canary }}"\n`;
     assert.deepEqual(judgedInventory(text, mastersOf(3)), []);
     assert.deepEqual(judgedInventory(`${alias}[x]\nm3 ansible_host=${masterAddress(3)}\n`), []);
@@ -48,7 +48,7 @@ describe("an ansible_host that is a template", () => {
   });
 });
 
-it("a master that its scale-up left in [new_masters] is to be moved, and gets no second line", () => {
+it("a master left in [new_masters] by a scale-up must be moved manually, and is not added a second time", () => {
   const text = `[new_masters]\n${master(3)}\n[new_nodes]\n${master(3)}\n${inventoryText(3)}`;
   const steady = removalPlanOf(4, []);
   const left = { ...steady.world, inventory: inventoryOfFile("/h", text) };
@@ -58,7 +58,7 @@ it("a master that its scale-up left in [new_masters] is to be moved, and gets no
   assert.match(notesOnReturn(left, steady.change).join("\n"), remedy);
 });
 
-it("of a variable that YAML has twice the last counts, both stay, and the lines are told", () => {
+it("a duplicate YAML variable is reported with its lines, the last value wins, and both lines are kept", () => {
   const staying = `masters:\n  vars:\n    a: canary\n    a: { b: 1,\n      b: 2 }\n  hosts:\n    master-[0:2].example.com:\n`;
   const text = `${staying}    m3:\n      ansible_host: 10.0.0.1\n      ansible_host: ${masterAddress(3)}\n`;
   const twice = { ...world, inventory: inventoryOfFile("/h.yml", text) };

@@ -1,7 +1,4 @@
-/**
- * What Preflight says of load balancers: the API through them, what cannot be promised, and lines that no restart could
- * take out.
- */
+/** Tests Preflight's load balancer checks: API access, reload warnings, and servers that cannot be taken out of service. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
@@ -28,14 +25,14 @@ const declared = (more: object): Change => ({
 
 describe("the API through a load balancer", () => {
   const remedy = "repair it first, or name where it does in openshift-masters:loadBalancers.lb-0.example.com.api";
-  it("does not answer: may pass by itself, and the way out is told", () => {
+  it("gets a temporary refusal with advice if it does not respond", () => {
     const { refusals, passing } = judged(lb({ through: { ready: false, asked: "/healthz/ready", seen: "HTTP 503" } }));
     assert.deepEqual(
       [refusals, passing],
       [[], [`${lb0}: the API does not answer through it at 192.168.55.5:8443 (/healthz/ready: HTTP 503): ${remedy}`]],
     );
   });
-  it("nothing listens", () => {
+  it("gets a temporary refusal if nothing listens on the port", () => {
     const { refusals, passing } = judged(
       lb({ listening: false, through: { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" } }),
     );
@@ -47,9 +44,9 @@ describe("the API through a load balancer", () => {
       ],
     );
   });
-  it("answers, while somebody else has the port: that is no proof", () =>
+  it("does not count as working if it responds but haproxy does not own the port", () =>
     assert.match(judged(lb({ listening: false })).passing.join(), /nothing listens on that port/));
-  it("where haproxy binds is told if it is elsewhere", () => {
+  it("is reported with haproxy's bind address if that differs from the probed address", () => {
     const elsewhere = withMasterConfig(lb({ listening: false }), lb0, (text) =>
       swap(text, "bind *:8443", "bind 10.0.0.9:443"),
     );
@@ -58,7 +55,7 @@ describe("the API through a load balancer", () => {
       /\(nothing listens on that port; it binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\): repair it first/,
     );
   });
-  it("is asked where the settings say", () =>
+  it("is probed at the address in the `api` setting", () =>
     assert.match(
       judged(
         lb({ through: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
@@ -68,7 +65,7 @@ describe("the API through a load balancer", () => {
     ));
 });
 
-describe("a unit that runs something else", () => {
+describe("a systemd unit that does not run haproxy is refused", () => {
   for (const program of ["/usr/bin/docker", "/usr/bin/podman", "/usr/sbin/haproxy-systemd-wrapper", "/opt/nohaproxy"])
     it(program, () =>
       assert.deepEqual(judged(lb({ program })).refusals, [
@@ -76,74 +73,76 @@ describe("a unit that runs something else", () => {
       ]),
     );
   for (const program of ["haproxy", "/usr/sbin/haproxy", "/opt/rh/rh-haproxy18/root/usr/sbin/haproxy"])
-    it(`${program} is haproxy`, () => assert.deepEqual(judged(lb({ program })).refusals, []));
-  it("its name is made safe to show", () =>
+    it(`${program} is accepted as haproxy`, () => assert.deepEqual(judged(lb({ program })).refusals, []));
+  it("control characters in the program's name are escaped", () =>
     assert.match(judged(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J, not haproxy/));
 });
 
-describe("what cannot be promised", () => {
+describe("warnings about reloads", () => {
   const notes = (state: World, name = lb0): string[] => judged(state).notes.filter((note) => note.startsWith(name));
-  it("workers hand the sockets over: no note", () => assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
-  it("no workers, and no socket that hands its listeners over", () =>
+  it("there is no note if the workers keep the sockets", () =>
+    assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
+  it("there is a note without workers and without `expose-fd listeners`", () =>
     assert.deepEqual(notes(lb({ workers: false })), [
       `${lb0}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy 2.6.12-1+deb12u1 runs without workers (-W, -Ws)`,
     ]));
-  it("no workers, but a socket that does: no note; in a comment it does not", () => {
+  it("there is no note with `expose-fd listeners`, unless that line is commented out", () => {
     assert.deepEqual(notes(lb({ workers: false }, lb1), lb1), []);
     const commented = withMasterConfig(lb({ workers: false }), lb0, (text) =>
       swap(text, "    stats socket", "    # stats socket /x expose-fd listeners\n    stats socket"),
     );
     assert.equal(notes(commented).length, 1);
   });
-  it("workers by the file's own word: no note", () => {
+  it("there is no note if the configuration has `master-worker`", () => {
     const changedWorld = withMasterConfig(lb({ workers: false }), lb0, (text) =>
       swap(text, "    daemon\n", "    master-worker\n"),
     );
     assert.deepEqual(notes(changedWorld), []);
   });
   for (const version of ["1.5.18", "1.5-dev22-1a34d57", "1.7.14"])
-    it(`${version} cannot reload without a seam, workers or not`, () => {
+    it(`haproxy ${version} drops connections on reload, with or without workers`, () => {
       for (const workers of [true, false])
         assert.deepEqual(notes(lb({ version, workers })), [
           `${lb0}: haproxy ${version} cannot reload without dropping connections; some requests may fail`,
         ]);
     });
   for (const version of ["2.6.0", "2.6.12", "2.10.1", "3.0.1"])
-    it(`${version} can`, () => assert.deepEqual(notes(lb({ version })), []));
+    it(`haproxy ${version} with workers reloads without dropping connections`, () =>
+      assert.deepEqual(notes(lb({ version })), []));
   for (const version of ["1.8.4", "1.10.1", "2.5.9"])
-    it(`${version} with workers can if a socket hands its listeners over; that it does without is not known`, () => {
+    it(`haproxy ${version} with workers gets a note unless it has \`expose-fd listeners\``, () => {
       assert.deepEqual(notes(lb({ version }, lb1), lb1), []);
       assert.match(notes(lb({ version })).join(), /is older than 2\.6, from which on workers are known to hand/);
     });
-  it("no statistics: the API alone proves", () =>
+  it("without statistics, a note says that only the API is checked", () =>
     assert.deepEqual(notes(lb({ stats: undefined })), [
       `${lb0}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`,
     ]));
 });
 
-describe("a restart must be able to take each master that stays out", () => {
+describe("each remaining master must be removable from its pools for a restart", () => {
   const conditional = (text: string): string =>
     text.replace(/( {4}server {6}master1 .*\n)/, ".if defined(X)\n$1.endif\n");
   const refusal = (name: string) =>
     new RegExp(
       `^${name.replaceAll(".", "\\.")}: /etc/haproxy/haproxy\\.cfg line \\d+ \\(backend atomic-openshift-api\\) names master-1\\.example\\.com between \\.if and \\.endif; edit that block by hand$`,
     );
-  it("a line between .if and .endif: refused beforehand where only a reload takes it out", () => {
+  it("a line between .if and .endif is refused if disabling it needs a reload", () => {
     const { refusals } = judged(withMasterConfig(world, lb0, conditional));
     assert.equal(refusals.length, 1);
     assert.match(refusals[0] ?? "", refusal(lb0));
   });
-  it("but not where the stats socket is admin-level", () =>
+  it("such a line is accepted if the stats socket has admin level", () =>
     assert.deepEqual(judged(withMasterConfig(world, lb1, conditional)).refusals, []));
-  it("refused there too, once its processes are several", () => {
+  it("such a line is refused despite an admin socket if haproxy runs several processes", () => {
     const { refusals } = judged(
       withMasterConfig(world, lb1, (text) => swap(conditional(text), "    daemon\n", "    daemon\n    nbproc 2\n")),
     );
     assert.match(refusals.join("\n"), refusal(lb1));
   });
-  it("nobody leaves, nobody restarts: no word of it", () =>
+  it("such a line is accepted if no host leaves, because nothing restarts", () =>
     assert.deepEqual(judge(withMasterConfig(world, lb0, conditional), removalPlanOf(4, []).change, four).refusals, []));
-  it("the only server of a pool: refused once, whether it would be drained or disabled", () => {
+  it("the only server of a pool is refused once, whether it would be drained or disabled", () => {
     const alone = `backend other\n    server a ${masterAddress(1)}:8443 check\n`;
     for (const balancer of [lb0, lb1]) {
       const { refusals } = judged(withMasterConfig(world, balancer, (text) => text + alone));
@@ -153,8 +152,8 @@ describe("a restart must be able to take each master that stays out", () => {
   });
 });
 
-describe("haproxy's own check", () => {
-  it("names every file it was given", () => {
+describe("haproxy's configuration check", () => {
+  it("lists all configuration files when it fails", () => {
     const files = ["/etc/haproxy/a.cfg", "/etc/haproxy/b.cfg"];
     const state = withBalancer(world, lb0, ({ config }) => ({
       valid: false,
@@ -179,14 +178,14 @@ describe("a server that was taken out of service at run time", () => {
     }));
   const messageFrom = (state: World): string => judged(state).notes.join();
   for (const status of ["MAINT", "DRAIN"])
-    it(`${status}: a reload puts it back, and that is told`, () => {
+    it(`in state ${status} gets a note that a reload puts it back into service`, () => {
       assert.match(
         messageFrom(with1(status)),
         /lb-1\.example\.com: master1 of backend atomic-openshift-api was taken out of service at run time; a reload puts it back: mark it `disabled` in \/etc\/haproxy\/haproxy\.cfg/,
       );
       assert.deepEqual(judged(with1(status)).refusals, []);
     });
-  it("not of one that the file disables, nor of one that is in service", () => {
+  it("gets no note if the file disables it too, or if it is in service", () => {
     assert.doesNotMatch(
       messageFrom(
         with1("MAINT", (text) => swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")),

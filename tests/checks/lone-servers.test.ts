@@ -1,4 +1,4 @@
-/** A pool that one staying master would serve alone: judged before anything changes. */
+/** Tests that a pool served by only one remaining master is detected before anything changes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkLoneServers } from "../../providers/checks/load-balancers.ts";
@@ -9,7 +9,7 @@ import { changeWithout, master, masterAddress, mastersOf, removalPlanOf, withMas
 
 const lb1 = "lb-1.example.com";
 const line = (n: number, more = ""): string => `    server m${n} ${masterAddress(n)}:8443 check${more}\n`;
-/** The load balancer with one more pool. */
+/** Returns a world in which lb-1 has an additional pool. */
 const withPool = (name: string, ...lines: readonly string[]): World =>
   withMasterConfig(
     removalPlanOf(4, [3]).world,
@@ -19,22 +19,23 @@ const withPool = (name: string, ...lines: readonly string[]): World =>
 const refusals = (world: World, change: Change): readonly string[] =>
   inTexts(checkLoneServers(world, change, mastersOf(4))).refusals ?? [];
 
-describe("a pool that a staying master would serve alone", () => {
+describe("a pool that only one remaining master would serve", () => {
   const { change } = removalPlanOf(4, [3]);
   const sentence = (n: number) =>
     `lb-1.example.com: master-${n}.example.com would be the only master that serves listen site-a, which answers nobody while its API restarts: add the line of another master there, or acknowledge \`lone-server:site-a\``;
 
-  it("since the other leaves", () =>
+  it("is refused if its other master leaves", () =>
     assert.deepEqual(refusals(withPool("site-a", line(0), line(3)), change), [sentence(0)]));
-  it("as it does now", () => assert.deepEqual(refusals(withPool("site-a", line(1)), change), [sentence(1)]));
-  it("since the others are out of service", () =>
+  it("is refused if it already has only that master", () =>
+    assert.deepEqual(refusals(withPool("site-a", line(1)), change), [sentence(1)]));
+  it("is refused if its other servers are disabled", () =>
     assert.deepEqual(refusals(withPool("site-a", line(1), line(2, " disabled")), change), [sentence(1)]));
-  it("not where a backup serves", () =>
+  it("is accepted if it has a backup server", () =>
     assert.deepEqual(refusals(withPool("site-a", line(0), line(1, " backup"), line(3)), change), []));
-  it("not where nobody leaves, and nothing restarts", () =>
+  it("is accepted if no host leaves, because nothing restarts", () =>
     assert.deepEqual(refusals(withPool("site-a", line(1)), changeWithout(4, [])), []));
 
-  it("acknowledged: told, and the master restarts within that pool and out of all others", () => {
+  it("gets a note once acknowledged, and the restarting master is taken out of all other pools only", () => {
     const world = withPool("site-a", line(0), line(3));
     const accepting = changeWithout(4, [3], ["lone-server:site-a"]);
     assert.deepEqual(refusals(world, accepting), []);

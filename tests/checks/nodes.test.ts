@@ -1,4 +1,4 @@
-/** Checks of leaving nodes that the simulated cluster cannot reach. */
+/** Tests the checks of leaving nodes that the simulated cluster cannot trigger. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { refuseManyNodes } from "../../providers/checks/shared-runs.ts";

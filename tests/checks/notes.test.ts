@@ -1,4 +1,4 @@
-/** What preview tells of hosts that are gone or have come back, and of the controllers' lease. */
+/** Tests the preview's notes about hosts that are gone, and about the controllers' lease. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkControllersLease, checkGoneHosts } from "../../providers/checks/notes.ts";
@@ -23,11 +23,11 @@ const notesOf = (check: typeof checkGoneHosts, world: World, change: Change, bef
   ...(check(world, change, before).notes ?? []),
 ];
 
-describe("a host that is gone", () => {
+describe("the note about a host that is gone", () => {
   const acknowledged = (n: number) => removalPlanOf(4, [n], [`host-gone:${master(n)}`]).change;
   const without = (n: number) => poweredOff(healthyWorld(4, [master(n)]), master(n));
 
-  it("one line: all that is skipped on it, and what to do when it comes back", () => {
+  it("lists the skipped steps and what to do if the machine comes back", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
       "master-3.example.com is gone (master-3.example.com: Timed out while waiting for handshake), as acknowledged, so this is skipped: its backup, its drain, " +
         "handing over what it holds of the certificate authorities, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
@@ -36,7 +36,7 @@ describe("a host that is gone", () => {
         "then move these manifests out of /etc/origin/node/pods (docs/retired-host.md)",
     ]);
   });
-  it("an authority that comes from an archive: from which", () => {
+  it("shows the archive from which a CA is taken", () => {
     const archive = archivedAuthorityOf([authorityFactsAt(serialPath, "1F"), authorityFactsAt(etcdPath, "0A")]);
     const [note = ""] = notesOf(
       checkGoneHosts,
@@ -49,7 +49,7 @@ describe("a host that is gone", () => {
         new RegExp(`${what} comes from the archive /srv/backups/2026-11-20\\.tar\\.gz of 2026-11-20T10:00:00\\.000Z`),
       );
   });
-  it("one line for each", () => {
+  it("appears once for each host", () => {
     const { change } = removalPlanOf(
       5,
       [3, 4],
@@ -61,7 +61,7 @@ describe("a host that is gone", () => {
       [master(3), master(4)],
     );
   });
-  it("data that would be renamed is named too", () => {
+  it("mentions the skipped renaming of etcd's data if `etcd.purge` is set", () => {
     const change = acknowledged(3);
     const purging = { ...change, settings: { ...change.settings, etcd: { hosts: {}, purge: true } } };
     assert.match(
@@ -69,43 +69,43 @@ describe("a host that is gone", () => {
       /, renaming \/var\/lib\/etcd\/member, stopping/,
     );
   });
-  it("none where it is not acknowledged, or answers after all", () => {
+  it("does not appear if host-gone is not acknowledged, or if the host is reachable", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), removalPlanOf(4, [3]).change), []);
     assert.deepEqual(notesOf(checkGoneHosts, healthyWorld(4, [master(3)]), acknowledged(3)), []);
   });
-  it("it is part of the judgement, which refuses nothing for it", () => {
+  it("is part of Preflight's result, and causes no refusal", () => {
     const { refusals, passing, notes } = judge(without(3), acknowledged(3), mastersOf(4));
     assert.deepEqual([refusals, passing], [[], []]);
     assert.equal(notes.filter((note) => note.startsWith(`${master(3)} is gone (`)).length, 1);
   });
 });
 
-describe("the controllers' lease", () => {
+describe("the note about the controllers' lease", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const heldBy = (holder: string, of = world, scheduler = holder) => {
     const controllers = { "openshift-master-controllers": holder, "kube-scheduler": scheduler };
     return notesOf(checkControllersLease, withCluster(of, { controllers: holder === "" ? {} : controllers }), change);
   };
 
-  it("its holder stays", () =>
+  it("shows that the holder stays", () =>
     assert.deepEqual(heldBy(master(1)), ["the controllers' lease is held by master-1.example.com, which stays"]));
-  it("two hold them, and both stay; or one leaves", () => {
+  it("handles two leases with different holders, whether both stay or one leaves", () => {
     assert.match(heldBy(master(1), world, master(0))[0] ?? "", /by master-1\S+ and master-0\S+, which stay$/);
     assert.match(heldBy(master(1), world, master(3))[0] ?? "", /by master-3\S+, which leaves: /);
   });
   for (const called of [master(3), "master-3"])
-    it(`its holder leaves: ${called}`, () =>
+    it(`shows that the holder leaves if the lease has the name ${called}`, () =>
       assert.deepEqual(heldBy(called), [
         "the controllers' lease is held by master-3.example.com, which leaves: once its controllers are off, another master must hold it before the next step",
       ]));
-  it("a name that only begins alike is another's", () =>
+  it("does not match a holder whose name is only a prefix of the leaving master's", () =>
     assert.match(heldBy("master")[0] ?? "", /by master, which stays$/));
-  it("its holder leaves and is gone", () =>
+  it("shows that the lease must expire if its holder is unreachable", () =>
     assert.match(
       heldBy(master(3), unreachable(world, master(3)))[0] ?? "",
       /cannot be asked: another takes it when it has run out$/,
     ));
-  it("nobody is named, or nobody can be asked: that is said", () => {
+  it("shows that the holder is unknown if none is recorded or the cluster cannot be queried", () => {
     assert.match(
       heldBy("")[0] ?? "",
       /^who holds the controllers' lease cannot be told \(no object of the cluster names a holder\): /,
@@ -116,5 +116,6 @@ describe("the controllers' lease", () => {
       /cannot be told \(connection\\x1b refused\): /,
     );
   });
-  it("nobody leaves: no word", () => assert.deepEqual(notesOf(checkControllersLease, world, changeWithout(4, [])), []));
+  it("does not appear if no host leaves", () =>
+    assert.deepEqual(notesOf(checkControllersLease, world, changeWithout(4, [])), []));
 });

@@ -1,4 +1,4 @@
-/** One broken thing is one reason, with what it does to everything around it. */
+/** Tests that one fault gives exactly one refusal, despite its side effects on other components. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { allWithRole } from "../../providers/engine/model/change-hosts.ts";
@@ -21,7 +21,7 @@ const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const counts = ["below-three-masters", "even-members"];
 const notReady = { ready: false, asked: "/healthz/ready", seen: "HTTP 500" };
 
-/** The pools have that master DOWN, and the kubernetes service has it no more. */
+/** Marks master `n` as DOWN in the pools, and removes it from the kubernetes service. */
 const withoutApi = (world: World, n: number): World =>
   [lb0, lb1].reduce(
     (now, name) =>
@@ -32,7 +32,7 @@ const withoutApi = (world: World, n: number): World =>
       endpoints: { ...endpoints, addresses: endpoints.addresses.filter((address) => address !== masterAddress(n)) },
     })),
   );
-/** All members were asked, and these did not answer. */
+/** Adds a survey of all etcd members in which the `dead` members did not respond. */
 function surveyed(world: World, dead: readonly number[]): World {
   const members = Object.keys(world.hosts).map((name, n) => {
     const first = world.hosts[master(0)];
@@ -108,13 +108,13 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
   ],
 ];
 
-describe("one cause is one reason", () => {
+describe("one fault gives one refusal", () => {
   for (const [what, broken, reason] of causes)
     for (const [count, acknowledge] of [
       [4, []],
       [3, counts],
     ] as const)
-      it(`${what}, of ${count} masters`, () => {
+      it(`${what}, with ${count} masters`, () => {
         const { world, change } = removalPlanOf(count, [count - 1], acknowledge);
         const { refusals, passing } = judge(broken(world), change, allWithRole(change, "master"));
         const messages = [...refusals, ...passing];
@@ -129,7 +129,7 @@ describe("one cause is one reason", () => {
     assert.deepEqual([...judged.refusals, ...judged.passing], []);
   });
 
-  it("which is not offered where etcd has no quorum for it", () => {
+  it("retiring the broken masters is not offered if etcd has lost its quorum", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const two = [1, 2].reduce((now, n) => withMaster(now, master(n), noEtcd), world);
     const { refusals } = judge(two, change, allWithRole(change, "master"));

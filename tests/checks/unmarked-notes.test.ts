@@ -1,4 +1,4 @@
-/** A note without its `#` in etcd.conf, as this program and the real bash read it. */
+/** Compares how this program and a real bash read a comment in etcd.conf that lacks its `#`. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, it } from "node:test";
@@ -23,7 +23,7 @@ for (const note of [
   "=== KEY ===",
   "[cluster]\r",
 ])
-  it(`is passed over: ${note.trim()}`, async () => {
+  it(`a harmless comment without # is skipped: ${note.trim()}`, async () => {
     const text = `${note}\nKEY=a,b\n${note}\n`;
     assert.deepEqual([effectiveAssignment(text, "KEY")?.value, await valueInBash(text)], ["a,b", "a,b"]);
     assert.deepEqual(
@@ -46,19 +46,19 @@ for (const lines of [
   'forget() { unset "$1"; }\nforget KEY',
   "set -e\ncheck KEY",
 ])
-  it(`is refused: ${JSON.stringify(lines)}`, () =>
+  it(`a line that may affect the setting is refused: ${JSON.stringify(lines)}`, () =>
     assert.throws(() => effectiveAssignment(`KEY=a,b\n${lines}\n`, "KEY"), { code: "assignment-not-plain" }));
 
 for (const note of ["changed (Anna)", "don't touch", "do not edit", "ask Anna <anna@example.com>"])
-  it(`stops the shell, and is not called harmless: ${note}`, async () => {
+  it(`a line that stops the shell is not reported as harmless: ${note}`, async () => {
     const text = `A=a\n${note}\nKEY=a\n`;
     assert.deepEqual([unmarkedNotes(text), await valueInBash(text)], [[{ line: 2, isHarmless: false }], ""]);
   });
 
-it("shell code and values over several lines are no notes", () =>
+it("shell code and multi-line values are not mistaken for comments", () =>
   assert.deepEqual(unmarkedNotes('# a\n\nexport A="b\nc d"\nif true\nthen\n  B=1\nfi\nC=d,\\\ne\n'), []));
 
-it("the preview names hosts, file and line, and never the text", () => {
+it("the preview shows the hosts, file and line, but never the text", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const noted = [0, 1, 3].reduce(
     (now, n) => withFile(now, master(n), "etcdConf", (text) => `${text}\nLABCANARY see ETCD_INITIAL_CLUSTER\n`),
@@ -70,7 +70,7 @@ it("the preview names hosts, file and line, and never the text", () => {
   assert.doesNotMatch(notes.join("\n"), /LABCANARY/);
 });
 
-it("the rebuild of etcd in docs/restore.md does not run a note", async () => {
+it("the etcd rebuild in docs/restore.md does not execute a comment that lacks its #", async () => {
   const page = readFileSync(new URL("../../docs/restore.md", import.meta.url), "utf8");
   const reader = /^etcd_conf\(\).*/m.exec(page)?.[0].replace("/etc/etcd/", '"$HERE"/') ?? assert.fail();
   host.fake("restart", "echo restarted");

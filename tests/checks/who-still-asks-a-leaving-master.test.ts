@@ -1,6 +1,6 @@
 /**
- * Who asks a leaving master and nobody else is refused beforehand, with the command that mends it; looked for by the
- * real scripts on files as openshift-ansible writes them.
+ * A client that uses only a leaving master is refused, with the command that fixes it. The tests run the real search
+ * scripts on files in the format that openshift-ansible writes.
  */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
@@ -40,7 +40,7 @@ const noLeftovers: HostLeftovers = { named: [], unread: [], cut: "" };
 const staying = [1, 2, 3].map(master);
 const withLine = (server: string): string => `${server.replaceAll(".", "-")}:8443`;
 
-/** A kubeconfig of these servers; the first is the current context's. */
+/** Returns a kubeconfig for these servers. The current context uses the first one. */
 const kubeconfig = (...servers: string[]): string => `apiVersion: v1
 clusters:
 ${servers.map((server) => `- cluster:\n    certificate-authority-data: LS0t\n    server: https://${server}:8443\n  name: ${withLine(server)}\n`).join("")}contexts:
@@ -48,7 +48,7 @@ ${servers.map((server) => `- context:\n    cluster: ${withLine(server)}\n    use
 `;
 
 let roots = 0;
-/** The judgement of the retirement of the first master, where the hosts `on` have these files. */
+/** Returns Preflight's result for retiring the first master, when the hosts in `on` have these files. */
 async function judged(
   files: Readonly<Record<string, string>>,
   on: readonly string[] = staying,
@@ -80,19 +80,19 @@ async function judged(
 const m0 = master(0);
 const all = staying.join(", ");
 
-describe("`oc` of the masters that stay", () => {
+describe("`oc` on the remaining masters", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
     `\`oc\` of a master that stays asks a master that leaves, and this program would lose the cluster half-way: ${admin}:5 on ${all}: ` +
     `run \`KUBECONFIG=${admin} oc config set-cluster ${withLine(m0)} --server=https://lb-0.example.com:8443\` there`;
-  it("leads to the leaving master, as where the cluster began with that one: refused, with the command", async () =>
+  it("is refused, with the command that fixes it, if it points to the leaving master", async () =>
     assert.deepEqual((await judged(copied)).refusals, [wanted]));
-  it("that master is dead already, so the cluster cannot be asked at all: the same reason, and no other", async () => {
+  it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
     const dead = (world: World): World => ({ ...unreachable(world, m0), cluster: { unreachable: "no route to host" } });
     const { refusals, passing } = await judged(copied, staying, dead, [`host-gone:${m0}`]);
     assert.deepEqual([refusals, passing], [[wanted], []]);
   });
-  it("names it only as a second cluster, for the public URL: a note", async () => {
+  it("only gets a note if the leaving master is a second, unused cluster in its kubeconfig", async () => {
     const { refusals, notes } = await judged({
       [admin]: kubeconfig("lb-0.example.com", m0),
       [node]: kubeconfig("lb-0.example.com", m0),
@@ -100,21 +100,21 @@ describe("`oc` of the masters that stay", () => {
     assert.deepEqual(refusals, []);
     assert.equal(notes.filter((note) => /another cluster in that file .*, which does no harm$/.test(note)).length, 2);
   });
-  it("a file that is not understood may lead there: refused", async () =>
+  it("is refused if its kubeconfig mentions the leaving master and cannot be parsed", async () =>
     assert.match(
       (await judged({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
       /^`oc` of a master .*`KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify` shows it/,
     ));
-  it("the same file on a host that is no master is nobody's way", async () =>
+  it("an admin kubeconfig on a host that is not a master is not refused", async () =>
     assert.deepEqual((await judged(copied, ["node-0.example.com"])).refusals, []));
-  it("its API and controllers lead there", async () =>
+  it("a controllers' kubeconfig that points to the leaving master is refused", async () =>
     assert.match(
       (await judged({ [loopback]: kubeconfig(m0) })).refusals.join("\n"),
       /^the API and the controllers of a master that stays ask .*`master-restart controllers`, one master at a time/,
     ));
 });
 
-describe("a kubelet that stays", () => {
+describe("the advice for a remaining kubelet", () => {
   const there = { [node]: kubeconfig(m0) };
   const server = async (changed: (world: World) => World, on: readonly string[] = ["node-0.example.com"]) =>
     (await judged(there, on, changed)).refusals.map((message) => /--server=('[^']+'|[^`]+)`/.exec(message)?.[1]);
@@ -125,12 +125,12 @@ describe("a kubelet that stays", () => {
       world,
     );
 
-  it("is pointed to a name that the masters' certificates have, and restarted by the unit that runs there", async () =>
+  it("has a name from the masters' certificates, and the systemd unit to restart", async () =>
     assert.match(
       (await judged(there, ["node-0.example.com"])).refusals.join("\n"),
       /^a kubelet that stays asks a master that leaves: .*:5 on node-0.* --server=https:\/\/lb-0\.example\.com:8443` there, then `systemctl restart origin-node`/,
     ));
-  it("of OCP, by OCP's unit", async () => {
+  it("has the atomic-openshift-node unit on OCP", async () => {
     const service = { unit: "atomic-openshift-node", active: true, enabled: true, stale: false };
     const ocp = (world: World): World =>
       Object.keys(world.hosts).reduce((now, name) => withMaster(now, name, { nodeService: service }), world);
@@ -191,19 +191,19 @@ describe("a kubelet that stays", () => {
   ];
   for (const [name, changed, url] of table) it(name, async () => assert.deepEqual(await server(changed), [url]));
 
-  it("without a proved name the message says how to find one", async () =>
+  it("explains how to find a name if none could be verified", async () =>
     assert.match(
       (await judged(there, ["node-0.example.com"], (world) => served(world, () => []))).refusals.join("\n"),
       /` there, where <name of the API> is one that .* `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` on master-1\.example\.com lists those, then `systemctl/,
     ));
-  it("on a master it may ask its own API, whose certificate has its own name", async () =>
+  it("points a master's kubelet to its own API, whose certificate has that master's name", async () =>
     assert.deepEqual(
       await server((world) => served(world, (n) => [m0, master(n)]), staying),
       staying.map((name) => `https://${name}:8443`),
     ));
 });
 
-it("a master that only leaves etcd may be asked on; what names its etcd is told", async () => {
+it("clients may keep using a master that only leaves etcd, and references to its etcd are reported", async () => {
   const { world, change } = removalPlanOf(4, []);
   const settings = checkSettings({
     ...change.settings,

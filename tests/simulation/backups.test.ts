@@ -1,4 +1,4 @@
-/** Whether the archives on this machine have what a later restore needs. */
+/** Tests that the archives on this machine contain what a later restore needs. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Step } from "../../providers/engine/model/step.ts";
@@ -12,7 +12,7 @@ import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp 
 
 const [m0, m1, m3] = [masterName(0), masterName(1), masterName(3)];
 
-/** The newest first. */
+/** Returns a host's archives, newest first. */
 const archivesOf = ({ cluster }: Stack, host: string, kind: Archive["kind"] = "master"): Archive[] =>
   cluster.archives
     .filter((archive) => archive.host === host && archive.kind === kind)
@@ -24,7 +24,7 @@ const backedUpHolders = ({ steps }: Run): string[] => steps.filter(isHolderBacku
 const keeping = (stack: Stack, keep: number): Stack => stack.configure({ backup: { ...stack.config.backup, keep } });
 
 describe("the new holder of the CAs is backed up after the hand-over", () => {
-  it("before the retirement goes on, and without replacing a file of the run's set", async () => {
+  it("before the retirement continues, and without overwriting another backup of the same run", async () => {
     const stack = await adoptedStack();
     const run = await stack.deleteLine(m0).mustUp();
     assert.match(oneLineOf(run.plan), /then back up master-1/);
@@ -42,7 +42,7 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     assert.ok(hasEtcdCa(archivesOf(stack, etcdName(1), "etcd-config")[0]));
   });
 
-  it("nobody is backed up twice when the leaving master holds no CA", async () => {
+  it("no host is backed up twice if the leaving master holds no CA", async () => {
     assert.deepEqual(backedUpHolders(await (await adoptedStack()).deleteLine(m3).mustUp()), []);
   });
 
@@ -51,7 +51,7 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     failAt(isHolderBackup),
     { how: "lose-answer", at: isHolderBackup } as const,
   ])
-    it(`the next up takes it after a stop just before it (${stop.how})`, async () => {
+    it(`the next up takes that backup if the run stopped just before it (${stop.how})`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(m0), stop);
       assert.deepEqual(backedUpHolders(await stack.mustUp()), [m1]);
@@ -59,13 +59,13 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
       await assertNoUpdate(stack);
     });
 
-  it("it is not taken again after a kill just after it", async () => {
+  it("that backup is not taken again if the run was killed just after it", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m0), killAt(isHolderBackup, "after"));
     assert.deepEqual(backedUpHolders(await stack.mustUp()), []);
   });
 
-  it("the extra archive displaces no complete set, and expires like the others", async () => {
+  it("the extra archive does not push out a complete backup set, and expires like the others", async () => {
     const stack = keeping(await adoptedStack(), 2);
     await quickUp(stack.deleteLine(m0));
     const [, ofSet] = archivesOf(stack, m1);
@@ -75,7 +75,7 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
   });
 });
 
-describe("a return is given up, with `backup.keep: 1`", () => {
+describe("a return is abandoned, with `backup.keep: 1`", () => {
   async function returnBegun(credentials: "keep" | "destroy"): Promise<Stack> {
     const stack = keeping(await adoptedStack(), 1).configure({ credentials });
     await quickUp(stack.deleteLine(m3));
@@ -118,7 +118,7 @@ describe("a lost archive that cannot be taken again is reported once", () => {
       assert.doesNotMatch(oneLineOf(next.plan), /is gone/);
     });
 
-  it("the record of a retired master stays while its archive is there", async () => {
+  it("the record of a retired master is kept as long as its archive exists", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.archives = stack.cluster.archives.filter(({ host }) => host === m3);

@@ -1,4 +1,4 @@
-/** Which master is retired, over several runs in which the machines, names and addresses of retired masters are reused. */
+/** Tests which master is retired when the machines, names and addresses of retired masters are reused in later runs. */
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
@@ -31,7 +31,7 @@ beforeEach(async () => {
   stack = await adoptedStack();
 });
 
-/** The line of master-3 is deleted, and it leaves. */
+/** Deletes the line of master-3 and runs its retirement. */
 async function retireFourth(): Promise<Machine> {
   await quickUp(stack.deleteLine(m3));
   const { cluster } = stack;
@@ -69,7 +69,7 @@ describe("an interrupted retirement is finished by the next run", async () => {
   }
 });
 
-describe("a node that did not answer is updated when it does", () => {
+describe("a node that was unreachable is updated when it is reachable again", () => {
   beforeEach(async () => {
     stack.cluster.machine(nodeName(0)).ssh = false;
     await retireFourth();
@@ -78,12 +78,12 @@ describe("a node that did not answer is updated when it does", () => {
     stack.cluster.machine(nodeName(0)).ssh = true;
   });
 
-  it("however many runs there were since", async () => {
+  it("regardless of how many runs there were in between", async () => {
     assert.deepEqual((await quickUp(stack)).actions, ["edit node-0 flanneld", "restart-flannel node-0"]);
     await assertNoAction(stack);
   });
 
-  it("but not if its file may mean the master's successor: a note says so", async () => {
+  it("but only gets a note if its file may refer to the master's successor", async () => {
     addNode(stack.cluster, fourth);
     assert.match(
       (await assertNoAction(stack)).notes.join("\n"),
@@ -92,7 +92,7 @@ describe("a node that did not answer is updated when it does", () => {
   });
 });
 
-describe("a retired master is not retired again, whatever is there now", () => {
+describe("a retired master is not retired again, whichever host has its name or address now", () => {
   const infra = { ...fourth, name: site.infra(3).name };
   function asBalancer({ id }: Machine): Machine {
     const machine = stack.cluster.addMachine(m3, fourth.address, id);
@@ -125,7 +125,7 @@ describe("a retired master is not retired again, whatever is there now", () => {
         await assertNoAction(stack);
       });
 
-  it("it is a master again and not declared: refused with its line, whatever is acknowledged", async () => {
+  it("an undeclared master in its place is refused with the line to add, whatever is acknowledged", async () => {
     addMaster(stack.cluster, fourth, { id: (await retireFourth()).id, everywhere: true });
     for (const risks of [[], [`machine-changed:${m3}`, `member-changed:${m3}`, `host-gone:${m3}`]])
       assert.match(
@@ -136,17 +136,17 @@ describe("a retired master is not retired again, whatever is there now", () => {
     await retireFourth();
   });
 
-  it("a new state finished what a lost one began, and the host is a master again at once", async () => {
+  it("a host that becomes a master again right after a new state finished its retirement is refused", async () => {
     await quickUp(stack.deleteLine(m3), killAt("remove-member", "after"));
     stack.restoreState();
-    // its machine is the same, and its member was gone before this state saw it
+    // The machine is the same, and the old member was removed before this state could store its id.
     addMaster(stack.cluster, fourth, { id: (await retireFourth()).id, everywhere: true });
     assert.match(await refusalOfUp(stack), /left, and is a master of the cluster again/);
   });
 });
 
-describe("a deleted line is not always a master that leaves", () => {
-  it("it has a new name: refused, with the old one", async () => {
+describe("deleting a line does not always retire a master", () => {
+  it("a renamed master is refused, and the refusal shows the old name", async () => {
     assert.match(
       await refusalOfUp(stack.deleteLine(m3).putLine("master-3", { address: fourth.address })),
       /: master-3 is master-3\.example\.com under a new name: .*: put `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` back .* in place of master-3 More under /,
@@ -154,14 +154,14 @@ describe("a deleted line is not always a master that leaves", () => {
   });
 
   for (const list of ["nodes", "loadBalancers", "etcd"] as const)
-    it(`it moves to ${list}, and still works as a master: refused`, async () => {
+    it(`a working master whose line moves to ${list} is refused`, async () => {
       assert.match(
         await refusalOfUp(stack.deleteLine(m3).putLine(m3, {}, list)),
         /: master-3\.example\.com is declared below openshift-masters:[\w.]+ now and still works as a master\. .* put it back below openshift-masters:masters\./,
       );
     });
 
-  it("another machine took its place since the last `up`: refused, whatever is acknowledged, until that one is known", async () => {
+  it("a machine that replaced it since the last `up` is refused, whatever is acknowledged, until an `up` has stored it", async () => {
     addMaster(stack.cluster, fourth, { everywhere: true });
     const changed = [`machine-changed:${m3}`, `member-changed:${m3}`];
     for (const risks of [[], changed])
@@ -173,7 +173,7 @@ describe("a deleted line is not always a master that leaves", () => {
     await retireFourth();
   });
 
-  it("it is dead, and another machine answers at its address: that one is not touched, and the rest is done", async () => {
+  it("if it is dead and another machine has its address, that machine is not touched and the rest is done", async () => {
     setPower(stack.cluster, stack.cluster.machine(m3), false);
     stack.cluster.addMachine("new-3.example.com", fourth.address);
     assert.match(
@@ -189,7 +189,7 @@ describe("a deleted line is not always a master that leaves", () => {
     await assertNoAction(stack.acknowledge());
   });
 
-  it("a state from before it left is restored: nothing is done, and no working master is retired with it", async () => {
+  it("if a state from before its retirement is restored, nothing is done and no working master is retired", async () => {
     const { state } = stack;
     await retireFourth();
     stack.restoreState(state);
@@ -225,7 +225,7 @@ describe("a cluster's second retirement", () => {
       assert.equal(run.steps.filter((step) => step.do === "backup" && step.what === "master").length, 4);
     });
 
-  it("makes up for what the first one left undone, and for nothing else", async () => {
+  it("finishes what the first retirement left undone, and repeats nothing else", async () => {
     const node = stack.cluster.machine(nodeName(0));
     node.ssh = false;
     await quickUp(stack.deleteLine(first));

@@ -1,4 +1,4 @@
-/** What depends on a host that is retired: data, egress IPs and workloads. */
+/** Tests the checks for what depends on a host that is being retired: data, egress IPs and workloads. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { answerFor, retirementOf } from "../../commands/documents/diagnosis.ts";
@@ -41,7 +41,7 @@ async function stackWith(change: (cluster: Cluster) => unknown): Promise<Stack> 
   return stack;
 }
 
-/** What Preflight says if this host's line is deleted. */
+/** Returns Preflight's result after this host's line is deleted. */
 async function verdictOn(
   name: string,
   change: (cluster: Cluster) => unknown,
@@ -64,7 +64,7 @@ describe("a volume that a host serves", () => {
       );
     });
 
-  it("is not taken for the host's if its server is another host, or has another domain", async () => {
+  it("is not attributed to the host if its server is another host, or is in another domain", async () => {
     const other = await verdictOn(master3, servedBy(master2));
     assert.doesNotMatch(other.refusal + other.notes, /pv-1|resolve/);
     const foreign = await verdictOn(master3, servedBy("master-3.example.org"));
@@ -92,14 +92,14 @@ describe("a volume that a host serves", () => {
     assert.match(notes, /master-3\.example\.com is in the inventory's group \[nfs\]/);
   });
 
-  it("is shown in the plan and in the summary once its loss is accepted", async () => {
+  it("is shown in the plan and in the summary once its loss is acknowledged", async () => {
     const stack = (await stackWith(servedBy(master3))).deleteLine(master3).acknowledge(`lost-replicas:${master3}`);
     const { plan, summary } = await stack.mustUp();
     for (const page of [plan, summary])
       assert.match(oneLineOf(page), /dependents master-3\.example\.com serves the NFS volume pv-1/);
   });
 
-  it("is refused on an etcd host too, but not if a master only gives up its member", async () => {
+  it("is refused on an etcd host too, but not if a master only leaves etcd", async () => {
     const stack = await adoptedStack({ members: [0, 1, 2, 3].map((n) => site.etcd(n)) });
     servedBy(etcdName(3))(stack.cluster);
     assert.match(await refusalOfUp(stack.deleteLine(etcdName(3))), /serves the NFS volume pv-1/);
@@ -143,7 +143,7 @@ describe("a retirement that has begun", () => {
     assert.doesNotMatch(plan + summary, /dependents/);
   });
 
-  it("is not assumed after a failed backup, or from an administrator's cordon", async () => {
+  it("is not inferred from a failed backup or from an administrator's cordon", async () => {
     const failed = (await stackWith(() => undefined)).deleteLine(master3);
     await quickUp(failed, failAt("backup"));
     servedBy(master3)(failed.cluster);
@@ -164,14 +164,14 @@ describe("a hostPath mount", () => {
       cluster.pods.push(appPod("db", node1, { volumes: { ...noVolumes, writablePaths }, ...more }));
     };
 
-  it("counts unless it is runtime state, a log, a device or a socket", async () => {
+  it("counts as data unless it is runtime state, a log, a device or a socket", async () => {
     for (const path of ["/srv/data", "/var/logs", "/running", "/"])
       assert.match(await refusalFor(node1, mounting({ path })), /has the hostPath data of demo\/db-node-1/, path);
     for (const path of ["/run/a", "/var/run", "/var/log/a", "/dev/a", "/sys", "/proc/1", "/etc/localtime", "/a/b.sock"])
       assert.equal(await refusalFor(node1, mounting({ path })), "", path);
   });
 
-  it("is still in the plan and the summary of a run that comes after the drain, or after the Node's deletion", async () => {
+  it("is still in the plan and the summary of a run that resumes after the drain or the Node's deletion", async () => {
     const start = (await stackWith(mounting({}))).deleteLine(node1).acknowledge(`lost-replicas:${node1}`);
     for (const step of ["delete-node", "edit-inventory"] as const) {
       const stack = start.copy();
@@ -182,12 +182,12 @@ describe("a hostPath mount", () => {
     }
   });
 
-  it("of a static pod or a DaemonSet does not count", async () => {
+  it("of a static pod or a DaemonSet does not count as data", async () => {
     for (const more of [{ owner: "DaemonSet" }, { owner: "", mirror: true }])
       assert.equal(await refusalFor(node1, mounting({}, more)), "");
   });
 
-  it("of a storage server counts, and a client is not a server", () => {
+  it("counts as data for a storage server, but not for a storage client", () => {
     const isServer = (controller: string, owner = "DaemonSet"): boolean =>
       isStorageServer({ owner, controller, name: "a" });
     for (const server of ["glusterfs-storage", "glusterfs-registry", "portworx"]) assert.ok(isServer(server), server);
@@ -208,7 +208,7 @@ describe("a local volume", () => {
   const userOn = (node: string): CapacityPod =>
     appPod("db", node, { volumes: { ...noVolumes, claims: [{ name: "demo/data", isWritable: true }] } });
 
-  it("that fits several hosts is on the one where its pod runs; without a pod, the plan says that it cannot tell", async () => {
+  it("that matches several hosts is on the host where its pod runs, and is reported as unknown without a pod", async () => {
     const withUsers =
       (...users: CapacityPod[]) =>
       (cluster: Cluster) => {
@@ -273,7 +273,7 @@ describe("an egress IP", () => {
       assert.match(await refusalFor(node1, hosting(more)), isLost ? /egress-lost:node-1/ : /^$/);
     });
 
-  it("is refused if the node with the range leaves too", async () => {
+  it("is refused if the node with the matching egress CIDR leaves too", async () => {
     const stack = await stackWith(hosting(withRange("192.168.55.0/24")));
     assert.match(await refusalOfUp(stack.deleteLine(node1).deleteLine(node2)), /egress-lost:node-1/);
   });
@@ -294,7 +294,7 @@ describe("an egress IP", () => {
     assert.deepEqual(stack.cluster.nodes.flatMap(({ egress }) => egress?.egressIPs ?? []).sort(), [ip, second]);
   });
 
-  it("is no longer refused after the commands of the refusal", async () => {
+  it("is no longer refused after the suggested commands are run", async () => {
     for (const egressCIDRs of [[], ["192.168.55.192/27"]]) {
       const stack = await stackWith(
         hosting((cluster) => (cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs })),
@@ -317,7 +317,7 @@ describe("the egress IPs of a master that returns", () => {
     return stack.putLine(master3);
   }
 
-  it("are put back, also through kills, and only once", async () => {
+  it("are restored exactly once, even if runs are killed", async () => {
     await afterEachKill(await retiredWith(manual), async (stack) => {
       await quickUp(stack);
       assert.deepEqual(stack.cluster.node(master3).egress, manual);
@@ -326,7 +326,7 @@ describe("the egress IPs of a master that returns", () => {
     });
   });
 
-  it("stay where they are in use now, and the plan says so", async () => {
+  it("stay on the node that uses them now, and the plan says so", async () => {
     const stack = await retiredWith(manual);
     stack.cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs: [] };
     const { plan } = await stack.mustUp();
@@ -337,13 +337,13 @@ describe("the egress IPs of a master that returns", () => {
     assert.deepEqual(stack.cluster.node(master3).egress?.egressIPs, [second]);
   });
 
-  it("are left to the SDN if the master had a range", async () => {
+  it("are assigned by the SDN if the master had an egress CIDR", async () => {
     const stack = await retiredWith({ egressIPs: [ip], egressCIDRs: ["192.168.55.192/27"] });
     await quickUp(stack);
     assert.deepEqual(stack.cluster.node(master3).egress, { egressIPs: [], egressCIDRs: ["192.168.55.192/27"] });
   });
 
-  it("are still remembered after a return that was given up", async () => {
+  it("are still remembered after an abandoned return", async () => {
     const stack = await retiredWith(manual);
     await quickUp(stack, killAt("restore-node"));
     await quickUp(stack.deleteLine(master3));
@@ -374,7 +374,7 @@ describe("the last router", () => {
         );
       });
 
-  it("is not the last if another host has a ready pod of it, or can get one", async () => {
+  it("is not refused if another host has a ready router pod, or can run one", async () => {
     const withPeer = (ready: boolean) => (cluster: Cluster) => {
       onlyOn(node1, { owner: "DaemonSet" })(cluster);
       onlyOn(node2, { owner: "DaemonSet", name: "edge-b", ready })(cluster);
@@ -396,7 +396,7 @@ describe("an application", () => {
       ...more,
     });
 
-  it("whose members share only a PDB is drained one member at a time", async () => {
+  it("whose pods share only a PDB is drained one pod at a time", async () => {
     const stack = await stackWith((cluster) => {
       cluster.pods.push(member("a", node1), member("b", node2));
       cluster.budgets = [appBudget("db", 1)];
@@ -404,7 +404,7 @@ describe("an application", () => {
     assert.deepEqual(awaitedIn(await stack.deleteLine(node1).deleteLine(node2).mustUp()), [[], ["a 1"]]);
   });
 
-  it("is not joined by a Service of another namespace, or by one without a selector", async () => {
+  it("is not formed by a Service in another namespace, or by a Service without a selector", async () => {
     const stack = await stackWith((cluster) => {
       cluster.pods.push(member("a", node1), member("b", node2));
       cluster.services = [
@@ -429,7 +429,7 @@ describe("an application", () => {
     assert.ok(second?.includes("a 1"), String(second));
   });
 
-  it("is waited for after an interrupted run, but not for ever", async () => {
+  it("is waited for after an interrupted run, but not forever", async () => {
     const stack = (await stackWith(withService(member("a", node1), member("b", node2))))
       .deleteLine(node1)
       .deleteLine(node2);
@@ -474,7 +474,7 @@ describe("doctor", () => {
     ]);
   });
 
-  it("and Preflight say which check could not be made", async () => {
+  it("reports which check could not be run, as Preflight does", async () => {
     const { world, change } = await lookWithout(master3, await stackWith(() => undefined));
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
     for (const [part, code] of [

@@ -1,4 +1,4 @@
-/** States in which commits 3785390 and ede7d90 remember a retired master, as they wrote them on the lab. */
+/** Tests states with a retired master that commits 3785390 and ede7d90 wrote on the lab. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ for (const commit of ["3785390", "ede7d90"])
     const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
     const known = inputs["known"] as RememberedHosts;
 
-    /** The lab as it was then, with three masters. */
+    /** Returns a stack with the recorded state, on a model of the lab with three masters. */
     function opened(): Stack {
       const cluster = installCluster({ masters: 3 });
       assumeIdentities(
@@ -31,7 +31,7 @@ for (const commit of ["3785390", "ede7d90"])
       return new Stack(cluster).restoreState({ resources });
     }
 
-    it("knows who left, but not that the retirement is finished", () => {
+    it("records which master left, but not that its retirement is finished", () => {
       assert.deepEqual(
         [inputs["retired"], inputs["begun"], inputs["masters"]],
         [{ [fourth.name]: fourth.address }, undefined, addressesOf(opened().config.masters)],
@@ -40,7 +40,7 @@ for (const commit of ["3785390", "ede7d90"])
 
     for (const isReinstalled of [false, true])
       for (const isDeclared of [false, true])
-        it(`its machine is a node now${isReinstalled ? ", reinstalled" : ""}${isDeclared ? ", declared" : ""}: nothing is done, twice`, async () => {
+        it(`changes nothing in two runs if the machine is now a node${isReinstalled ? ", reinstalled" : ""}${isDeclared ? ", declared" : ""}`, async () => {
           const stack = opened();
           addNode(stack.cluster, fourth, isReinstalled ? undefined : known[fourth.name]?.machine);
           if (isDeclared) stack.putLine(fourth.name);
@@ -48,7 +48,7 @@ for (const commit of ["3785390", "ede7d90"])
           await assertNoAction(stack);
         });
 
-    it("it is a master again: refused until it is declared, and then accepted as it is", async () => {
+    it("refuses a host that is a master again until it is declared, and then accepts it unchanged", async () => {
       const stack = opened();
       addMaster(stack.cluster, fourth, { everywhere: true });
       assert.match(await refusalOfUp(stack), /left, and is a master of the cluster again/);

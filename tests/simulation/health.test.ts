@@ -1,4 +1,4 @@
-/** The preview, the summary and `doctor` agree on which master is degraded, and in which part. */
+/** Tests that the preview, the summary and `doctor` agree on which master is degraded, and in which component. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
@@ -23,7 +23,7 @@ const disableControllers = (cluster: Cluster, ...names: readonly string[]): void
   for (const name of names) cluster.setManifest(cluster.machine(name), "controller.yaml", "disabled");
 };
 
-/** Replaces the ports that a master listens on, as long as `isDown` says so. */
+/** Hides the controllers' port on a master while `isDown` returns true. */
 const withoutControllersPort =
   (isDown: (name: string) => boolean) =>
   (simulated: Probes): Partial<Probes> => ({
@@ -96,7 +96,7 @@ const states: Readonly<Record<string, DegradedState>> = {
   },
 };
 
-/** The next `up` takes new backups, so it has a summary, but it has no reason to change the cluster. */
+/** Makes the next `up` take new backups, so that it prints a summary without changing the cluster. */
 function loseBackups(stack: Stack): Stack {
   stack.cluster.archives = [];
   return stack;
@@ -122,23 +122,23 @@ describe("a degraded master is reported with its fix, and is not repaired", () =
     });
 });
 
-describe("a fault that refuses every run is in `doctor` too", () => {
+describe("`doctor` also reports a fault for which every run is refused", () => {
   const faultsOf = async (stack: Stack): Promise<string[]> =>
     (await stack.doctor()).hosts.flatMap(({ faults }) => faults.map(({ problem }) => problem));
 
-  it("an API that is disabled, without the faults that follow from it", async () => {
+  it("a disabled API is reported without its side effects", async () => {
     const stack = await sdnStack();
     stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
     assert.match(await refusalOfUp(stack), /the API of master-1\S+ is not ready/);
     assert.deepEqual(await faultsOf(stack), [`the API of ${m1} is disabled`]);
   });
 
-  it("a host that is off", async () => {
+  it("a host that is powered off is reported", async () => {
     assert.deepEqual(await faultsOf(powerOff(await sdnStack(), m1)), [`${m1} cannot be reached`]);
   });
 });
 
-it("a server line that is lost is a fault until `up` has put it back", async () => {
+it("a missing server line is a fault until `up` has restored it", async () => {
   const stack = await sdnStack();
   await quickUp(stack);
   editHaproxies(stack.cluster, (text) => text.replace(/.* master1 .*\n/, ""));
@@ -147,13 +147,13 @@ it("a server line that is lost is a fault until `up` has put it back", async () 
   assert.match(summary, /4 of 4 masters ready/);
 });
 
-it("a pool that lists only some masters is not a fault of the others", async () => {
+it("a pool that lists only some masters is not a fault of the other masters", async () => {
   const stack = await sdnStack();
   editHaproxies(stack.cluster, (text) => text + backendText("some", [0, 1, 2].map(site.master), 8443));
   assert.match((await stack.doctor()).standing, /^4 of 4 masters ready/);
 });
 
-it("a part that cannot be checked does not count as healthy", async () => {
+it("a component that cannot be checked does not count as healthy", async () => {
   const { standing, hosts } = await (
     await sdnStack()
   ).doctor(() => ({ sdn: () => Promise.resolve({ unknown: "denied" }) }));
@@ -161,7 +161,7 @@ it("a part that cannot be checked does not count as healthy", async () => {
   assert.equal(hosts[0]?.faults[0]?.problem, `the sdn pod of ${m0} could not be checked`);
 });
 
-it("a cluster without OpenShift SDN is not queried for its pods, and a master needs no member if its line says so", async () => {
+it("SDN pods are not queried without OpenShift SDN, and a master with `etcd: false` needs no member", async () => {
   const stack = (await adoptedStack()).putLine(m3, { etcd: false });
   const { summary } = await stack.mustUp({ probes: () => ({ sdn: () => assert.fail("queried") }) });
   assert.match(summary, /4 of 4 masters ready/);
@@ -203,7 +203,7 @@ describe("a change that would leave no controllers running", () => {
     assert.match((await stack.mustUp()).summary, /1 of 3 masters ready/);
   });
 
-  it("is refused for a node too, whose pods nothing would reschedule; other runs go on", async () => {
+  it("is also refused for a node, whose pods would not be rescheduled, but other runs are allowed", async () => {
     const stack = await sdnStack();
     disableControllers(stack.cluster, m0, m1, m2, m3);
     assert.match(await refusalOfUp(stack.copy().deleteLine(nodeName(1))), /no remaining master runs the controllers/);

@@ -1,4 +1,4 @@
-/** `etcHosts: clean` in whole runs: what is deleted, what is kept, and what a return puts back. */
+/** Tests `etcHosts: clean` in complete runs: what is deleted, what is kept, and what a return restores. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
@@ -19,7 +19,7 @@ const newStack = (more: Partial<StackConfig> = {}): Promise<Stack> =>
 
 const hostsOn = ({ cluster }: Stack, name: string): string => textOf(cluster.machine(name), hostsFilePath);
 const allFiles = (stack: Stack): string[] => stack.cluster.machines.map(({ name }) => hostsOn(stack, name));
-/** The other machines that have the entry of a host. */
+/** Returns the other machines whose /etc/hosts has an entry for the retired host. */
 const listing = (stack: Stack, retired = m3): string[] =>
   stack.cluster.machines.flatMap(({ name }) =>
     name !== retired && hostsOn(stack, name).includes(retired) ? name : [],
@@ -44,7 +44,7 @@ describe("a retirement", () => {
     await assertIdle(stack);
   });
 
-  it("touches nothing without the key, and cleans up once the key is set", async () => {
+  it("touches nothing without the setting, and cleans up once it is set", async () => {
     const stack = await newStack({ etcHosts: "keep" });
     assert.deepEqual(hostsEdits(await stack.deleteLine(m3).mustUp()), []);
     assert.equal("HostsFile" in stack.state.resources, false);
@@ -61,7 +61,7 @@ describe("a retirement", () => {
     assert.deepEqual([listing(stack, n1), listing(stack, m3)], [[m3], [n1]]);
   });
 
-  it("is cleaned up once: an entry that is added later stays, also after the masters' record has rolled over", async () => {
+  it("is cleaned up only once: an entry added later is kept, even after the record on the masters has been rotated", async () => {
     const stack = await newStack();
     await stack.deleteLine(m3).mustUp();
     append(stack, m0, entry);
@@ -93,7 +93,7 @@ describe("the cleanup waits", () => {
     assert.deepEqual(listing(stack), []);
   });
 
-  it("for a node that does not answer", async () => {
+  it("for a node that is unreachable", async () => {
     const stack = await adoptedStack({ hostsFiles: true, nodes: 2, flannel: false }, { etcHosts: "clean" });
     stack.cluster.machine(n0).ssh = false;
     const run = await stack.deleteLine(m3).mustUp();
@@ -104,7 +104,7 @@ describe("the cleanup waits", () => {
     assert.deepEqual((await stack.mustUp()).actions, ["edit node-0 hosts"]);
   });
 
-  it("for a host whose edit fails, and the retirement finishes all the same", async () => {
+  it("for a host whose edit fails, and the retirement still finishes", async () => {
     const stack = await newStack();
     const at = ({ host, title }: { host: string; title: string }) => host === n0 && title.startsWith(hostsFilePath);
     const run = await stack.deleteLine(m3).up({ stop: failAt(at) });
@@ -155,7 +155,7 @@ describe("an entry is kept", () => {
     assert.match(run.plan.replaceAll(/\s+/g, " "), /\/etc\/hosts names master-3.example.com on master-0.example.com/);
   });
 
-  it("in a file that a configuration manager owns, and the plan says so", async () => {
+  it("in a file that a configuration management tool owns, and the plan says so", async () => {
     const stack = await newStack();
     append(stack, n0, "# Ansible managed\n");
     const run = await stack.deleteLine(m3).mustUp();
@@ -203,7 +203,7 @@ describe("a return", () => {
       assert.deepEqual(listing(stack), []);
     });
 
-  it("keeps what was edited since, and the deletion of another host's entry", async () => {
+  it("keeps later edits, including the deletion of another host's entry", async () => {
     const stack = await newStack({ acknowledge: ["below-three-masters", "even-members"] });
     const before = hostsOn(stack, m0);
     await stack.deleteLine(m3).mustUp();
@@ -213,7 +213,7 @@ describe("a return", () => {
     assert.equal(hostsOn(stack, m0), `${before.replace(/.*master-2\n/, "")}10.0.0.1 new\n`);
   });
 
-  it("says where the entry could not be put back", async () => {
+  it("reports where the entry could not be restored", async () => {
     const stack = await newStack();
     await stack.deleteLine(m3).mustUp();
     append(stack, n0, "# This file is managed by Puppet\n");

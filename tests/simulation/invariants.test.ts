@@ -1,4 +1,4 @@
-/** Each invariant can fail: the product is broken on purpose, in a story that is fine otherwise. */
+/** Shows that each invariant can fail, by breaking the product on purpose in a scenario that otherwise passes. */
 import assert from "node:assert/strict";
 import { type TestContext, it } from "node:test";
 import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
@@ -16,7 +16,7 @@ import type { EventName } from "../../simulator/search/events.ts";
 import { type Story, playStory } from "../../simulator/search/story.ts";
 import { masterName } from "./support.ts";
 
-/** Every choice takes the first candidate, which is master-0. */
+/** In this scenario, every random choice picks the first candidate, which is master-0. */
 const storyOf = (...events: EventName[]): Story => ({
   shape: "4 masters",
   rounds: events.map((name) => ({
@@ -50,12 +50,12 @@ const stopPod = (host: string, manifest: string): Step => ({
   title: "",
 });
 
-it("the product as it is breaks no invariant in these stories", async () => {
+it("the unmodified product violates no invariant in these scenarios", async () => {
   assert.equal(await violationIn(retirementAndReturn), undefined);
   assert.equal(await violationIn(storyOf("take a master out of service manually")), undefined);
 });
 
-it("1: etcd is stopped on two masters that stay", async (t) => {
+it("invariant 1 fails if etcd is stopped on two remaining masters", async (t) => {
   breakPlan(t, staticPods, (steps) =>
     steps.length === 0 ? [] : [1, 2].map((n) => stopPod(masterName(n), "etcd.yaml")),
   );
@@ -66,14 +66,14 @@ it("1: etcd is stopped on two masters that stay", async (t) => {
   );
 });
 
-it("2: the wrong Node is cordoned", async (t) => {
+it("invariant 2 fails if the wrong Node is cordoned", async (t) => {
   breakPlan(t, nodeDrain, (steps) =>
     steps.map((step) => (step.do === "cordon" ? { ...step, node: masterName(2) } : step)),
   );
   assert.equal(await violationIn(retirement), "2: a declared host loses its scheduling");
 });
 
-it("3: a cordon that the administrator set is removed during another master's retirement", async (t) => {
+it("invariant 3 fails if an administrator's cordon is removed during another master's retirement", async (t) => {
   const last = ["patch", '{"spec":{"unschedulable":null}}'];
   const uncordon: Step = { do: "restore-node", host: masterName(1), node: masterName(2), first: [], last, title: "" };
   breakPlan(t, staticPods, (steps) => (steps.length === 0 ? [] : [...steps, uncordon]));
@@ -83,28 +83,28 @@ it("3: a cordon that the administrator set is removed during another master's re
   assert.equal(await violationIn({ ...retirement, rounds }), "3: a host that nobody changed gets its scheduling back");
 });
 
-it("4: an update has a step that the check did not plan", async (t) => {
+it("invariant 4 fails if an update runs a step that was not in the plan", async (t) => {
   const restart: Step = { do: "restart-flannel", host: masterName(0), title: "" };
-  // only an update sees the inputs that the check has added last
+  // The `files` input is added at the end of `check`, so only an update sees it.
   breakPlan(t, ansibleInventory, (steps, inputs) =>
     "files" in inputs && steps.length > 0 ? [...steps, restart] : steps,
   );
   assert.equal(await violationIn(retirement), "4: restart-flannel was not in the plan");
 });
 
-it("5: a return forgets the controllers", async (t) => {
+it("invariant 5 fails if a return does not start the controllers", async (t) => {
   breakPlan(t, masterReturn, (steps) =>
     steps.filter((step) => !("manifest" in step) || step.manifest !== "controller.yaml"),
   );
   assert.equal(await violationIn(retirementAndReturn), "5: a declared master is left without its controllers");
 });
 
-it("5: every refresh takes the backups for lost", async (t) => {
+it("invariant 5 fails if every refresh considers the backups lost", async (t) => {
   t.mock.method(masterBackup, "lost", () => Promise.resolve(["an archive is gone"]));
   assert.equal(await violationIn(retirement), "5: a second up has backups or reports to make");
 });
 
-it("6: two refusals send the administrator back and forth", async (t) => {
+it("invariant 6 fails if the advice of two refusals forms a loop", async (t) => {
   const name = masterName(0);
   t.mock.method(preflight, "checkChange", (...[, { settings }]: Parameters<typeof preflight.checkChange>) => {
     const advice = name in settings.masters ? "take its line out" : "put its line back";
@@ -113,7 +113,7 @@ it("6: two refusals send the administrator back and forth", async (t) => {
   assert.equal(await violationIn(retirement), "6: the refusals lead in a circle");
 });
 
-it("6: a step fails in every run", async (t) => {
+it("invariant 6 fails if a step fails in every run", async (t) => {
   breakPlan(t, staticPods, (steps) => steps.map((step) => stopPod(step.host, "missing.yaml")));
   assert.equal(await violationIn(retirement), "6: StaticPods fails in every run");
 });

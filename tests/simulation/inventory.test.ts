@@ -1,4 +1,4 @@
-/** The inventory when removals and returns meet, and when a master's `etcd` key changed while it was away. */
+/** Tests the inventory when a run has both removals and returns, and when a retired master's `etcd` setting changes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
@@ -13,7 +13,7 @@ const adopted = (): Promise<Stack> =>
   adoptedStack({ nodes: 2 }, { retireNodes: true, acknowledge: [...smallClusterRisks] });
 const isIn = ({ cluster }: Stack, group: string, name: string): boolean => cluster.inventoryGroup(group).includes(name);
 
-describe("one run takes a host out and puts a master back", () => {
+describe("one run removes a host and restores a master", () => {
   async function returnBesideDeadNode(): Promise<Stack> {
     const stack = await adopted();
     await quickUp(stack.deleteLine(m3));
@@ -21,7 +21,7 @@ describe("one run takes a host out and puts a master back", () => {
     return stack.deleteLine(node1).putLine(m3);
   }
 
-  it("a return, and the line of a node whose Node is gone", async () => {
+  it("a master returns while the line of a node without a Node object is deleted", async () => {
     const stack = await returnBesideDeadNode();
     const { steps, plan } = await stack.mustUp();
     assert.equal(steps.filter((step) => step.do === "edit-inventory").length, 1);
@@ -41,7 +41,7 @@ describe("one run takes a host out and puts a master back", () => {
       assert.equal(stack.cluster.inventory.committed, stack.cluster.inventory.text);
     });
 
-  it("a retirement while a working master is missing", async () => {
+  it("a master is retired while a working master is missing from the inventory", async () => {
     const stack = await adopted();
     await quickUp(stack.deleteLine(node1));
     const { inventory } = stack.cluster;
@@ -54,7 +54,7 @@ describe("one run takes a host out and puts a master back", () => {
   });
 });
 
-describe("[etcd] follows the member of a master that comes back", () => {
+describe("a returning master is listed in [etcd] only if it has a member", () => {
   for (const when of [undefined, "before", "after"] as const)
     it(`with \`etcd: false\` it is never listed${when === undefined ? "" : `, killed ${when} the edit`}`, async () => {
       const stack = await adopted();
@@ -66,7 +66,7 @@ describe("[etcd] follows the member of a master that comes back", () => {
     });
 
   for (const copies of ["all", "the newest"])
-    it(`retired with \`etcd: false\` and back with a member, with ${copies} of the copies kept`, async () => {
+    it(`it is listed if it was retired with \`etcd: false\` and returns with a member, with ${copies} of the copies kept`, async () => {
       const start = await adopted();
       await quickUp(start.putLine(m3, { etcd: false }));
       await quickUp(start.deleteLine(m3));
@@ -79,7 +79,7 @@ describe("[etcd] follows the member of a master that comes back", () => {
     });
 });
 
-it("the plan warns when every node's line is gone, and names a Node that has another name than its line", async () => {
+it("the plan warns if all node lines are deleted, and shows a Node name that differs from the declared name", async () => {
   const stack = await adopted();
   const { address } = stack.cluster.machine(node1);
   const others = stack.deleteLine(node1).config.nodes;

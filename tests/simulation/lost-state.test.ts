@@ -1,4 +1,4 @@
-/** Every operation is killed, and then the state is lost or an older one is restored. `npm run test:all` kills at every step. */
+/** Kills each operation, then loses the state or restores an older one. `npm run test:all` kills at every step. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
@@ -12,7 +12,7 @@ import { quickUp } from "./support.ts";
 
 const playsAll = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
 
-/** A refusal may ask for manual work here, such as adding a server line, which the model cannot do. */
+/** A refusal may require a manual step, such as adding a server line, which the simulator cannot perform. */
 async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise<boolean> {
   const { reasons } = await stack.preflight();
   return reasons.length > 0 && "undecided" in (await findWayOut(stack, accepted, reasons));

@@ -1,4 +1,4 @@
-/** Etcd members that leave on their own, are down, or join again. */
+/** Tests etcd members that leave without a master being retired, are down, or rejoin. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -36,24 +36,24 @@ const [e0, e2, e3] = [etcdName(0), etcdName(2), etcdName(3)];
 const fourApart = { members: [0, 1, 2, 3].map(site.etcd) };
 const twoOnMasters = { members: [site.master(0), site.master(1), site.etcd(2)] };
 
-/** `remove-member etcd-0`, with the host that the step runs on; backups and edits are left out. */
+/** Lists the steps with the host that each runs on, such as `remove-member etcd-0`. Backups and edits are left out. */
 const stepsOn = ({ steps }: Run): string[] =>
   steps
     .filter((step) => !["backup", "prune", "edit", "record-end"].includes(step.do))
     .map((step) => shortName(`${step.do} ${step.host}`));
 
-/** The files that contain a word. @param except a host whose own files do not count */
+/** Returns the files that contain a word, ignoring those on the host `except`. */
 const filesWith = (cluster: Cluster, word: string, except = word): string[] =>
   Object.entries(textsOfSite(cluster, except)).flatMap(([file, text]) => (text.includes(word) ? file : []));
 
-/** The first two lines of the plan. */
+/** Returns the first two lines of the plan. */
 const headOf = ({ plan }: Run): string[] =>
   plan
     .split("\n", 3)
     .filter(Boolean)
     .map((line) => line.trim());
 
-/** Whatever step a run is killed at, the next one ends with the same files, and no snapshot is skipped. */
+/** Asserts that after a kill at any step, the next run ends with the same files and skips no snapshot. */
 async function assertResumes(start: Stack): Promise<void> {
   const undisturbed = start.copy();
   await quickUp(undisturbed);
@@ -123,7 +123,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.deepEqual(filesWith(stack.cluster, e0), []);
   });
 
-  it("stays a node, with its credentials, if it is one too", async () => {
+  it("remains a node, with its credentials, if it is also declared as a node", async () => {
     const cluster = installCluster({ ...fourApart, flannel: false });
     installNode(cluster, cluster.machine(e3));
     const stack = new Stack(cluster).configure({ credentials: "destroy" });
@@ -153,7 +153,7 @@ describe("an etcd host whose line is deleted", () => {
     );
   });
 
-  it("does not leave when its line is only renamed, and later leaves under its new name alone", async () => {
+  it("does not leave if its line is only renamed, and later leaves only under its new name", async () => {
     const stack = (await adoptedStack(fourApart)).deleteLine(e3);
     const renamed = "other.example.com";
     assert.deepEqual((await quickUp(stack.putLine(renamed, { address: site.etcd(3).address }, "etcd"))).steps, []);
@@ -188,7 +188,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.deepEqual((await quickUp(stack.putLine(e3))).actions, []);
   });
 
-  it("is not stopped if it serves another cluster by now", async () => {
+  it("is not stopped if it now serves another cluster", async () => {
     const stack = (await adoptedStack(fourApart)).deleteLine(e3);
     const machine = stack.cluster.machine(e3);
     removeMemberOf(stack.cluster, machine);
@@ -209,7 +209,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 });
 
-describe("a member that is down and stays", () => {
+describe("a remaining member that is down", () => {
   const down = `member-down:${e2}`;
 
   it("lets a master retire once that is acknowledged", async () => {
@@ -241,7 +241,7 @@ describe("a member that is down and stays", () => {
     assert.match(await refusalOfUp(stack), /losing quorum: 1 of 2 members healthy, quorum needs 2 after the removal/);
   });
 
-  it("has its etcd.conf fixed when it is back, however many runs later", async () => {
+  it("has its etcd.conf fixed when it is back, even many runs later", async () => {
     const stack = await adoptedStack(fourApart);
     powerOff(stack, e2);
     await quickUp(stack.deleteLine(e3).acknowledge(down));
@@ -256,7 +256,7 @@ describe("a member that is down and stays", () => {
     assert.ok(run.notes.includes(`\`${down}\` is acknowledged and needed no more: take it out of acknowledge`));
   });
 
-  it("is not a way around a master that cannot be reached", async () => {
+  it("cannot be acknowledged to bypass an unreachable master", async () => {
     const stack = await adoptedStack();
     powerOff(stack, m2);
     assert.match(await refusalOfUp(stack.acknowledge(`member-down:${m2}`)), /every master that stays must be/);
@@ -266,7 +266,7 @@ describe("a member that is down and stays", () => {
 describe("a master with `etcd: false`", () => {
   const withoutMember = async (name: string): Promise<Stack> => (await adoptedStack()).putLine(name, { etcd: false });
 
-  /** The member of master-3 has left, and the key is gone again. */
+  /** The member of master-3 has been removed, and `etcd: false` has been deleted again. */
   const aboutToJoin = (): Promise<Stack> =>
     preparedOnce("about to join", async () => {
       const stack = await withoutMember(m3);
@@ -274,7 +274,7 @@ describe("a master with `etcd: false`", () => {
       return stack.putLine(m3);
     });
 
-  it("loses only its member: its API, Node, NO_PROXY and OpenShift's CA stay", async () => {
+  it("loses only its member, and keeps its API, Node, NO_PROXY entries and OpenShift's CA", async () => {
     const stack = await withoutMember(m0);
     const { cluster } = stack;
     const run = await stack.mustUp();
@@ -294,7 +294,7 @@ describe("a master with `etcd: false`", () => {
     await assertResumes(await withoutMember(m0));
   });
 
-  it("has the inventory's edit committed, also after a kill before the commit", async () => {
+  it("has the inventory edit committed, even after a kill before the commit", async () => {
     const stack = (await withoutMember(m3)).configure({ inventory: { path: "/srv/stack/hosts", commit: true } });
     stack.cluster.inventory.committed = stack.cluster.inventory.text;
     const killed = stack.copy();
@@ -307,7 +307,7 @@ describe("a master with `etcd: false`", () => {
       );
   });
 
-  it("may hold other data than the rest, which must agree and be the majority", async () => {
+  it("may hold different data than the other members, provided that they agree and are the majority", async () => {
     const stack = await withoutMember(m3);
     const withHashes = (...hashes: string[]): Stack => {
       for (const [n, hash] of hashes.entries())
@@ -322,7 +322,7 @@ describe("a master with `etcd: false`", () => {
     assert.ok((await quickUp(withHashes("1", "1", "1", "2").putLine(m2))).actions.includes("remove-member master-3"));
   });
 
-  it("joins again without the key, and every file is as before except for its own cluster state", async () => {
+  it("rejoins when the setting is deleted, and all files are as before except for its own initial cluster state", async () => {
     const stack = await aboutToJoin();
     const run = await stack.mustUp();
     assert.deepEqual(stepsOn(run).slice(0, 3), [
@@ -343,7 +343,7 @@ describe("a master with `etcd: false`", () => {
     await assertResumes(await aboutToJoin());
   });
 
-  it("leaves and joins as often as wanted, and is retired afterwards without a refusal about its new member", async () => {
+  it("can leave and rejoin repeatedly, and be retired afterwards without a refusal about its new member", async () => {
     const stack = await aboutToJoin();
     for (const [line, action] of [
       [{}, "join"],
@@ -354,7 +354,7 @@ describe("a master with `etcd: false`", () => {
     assert.ok((await quickUp(stack.deleteLine(m3))).actions.includes("remove-member master-3"));
   });
 
-  it("keeps its member and its data if the key is removed before the member is", async () => {
+  it("keeps its member and its data if the setting is deleted before the member is removed", async () => {
     const stack = await withoutMember(m0);
     const data = stack.cluster.machine(m0).etcdData;
     await quickUp(stack, killAt("remove-member"));
@@ -364,7 +364,7 @@ describe("a master with `etcd: false`", () => {
     assert.doesNotMatch(run.steps.flatMap(({ commands = [] }) => commands).join(), /member add|member\.removed/);
   });
 
-  it("is only waited for if a run was killed right after its member was added", async () => {
+  it("is not added again, only waited for, if a run was killed right after its member was added", async () => {
     const stack = await aboutToJoin();
     const machine = stack.cluster.machine(m3);
     machine.etcdFault = "crashes";
@@ -377,7 +377,7 @@ describe("a master with `etcd: false`", () => {
     await assertNoUpdate(stack);
   });
 
-  it("joins only alone, and only while all others are healthy", async () => {
+  it("rejoins only in a run of its own, and only while all other members are healthy", async () => {
     const stack = (await withoutMember(m3)).acknowledge(...smallClusterRisks);
     await quickUp(stack);
     await quickUp(stack.putLine(m2, { etcd: false }));
@@ -422,12 +422,12 @@ describe("a master with `etcd: false`", () => {
       assert.ok(refusal.includes(words), refusal);
     });
 
-  it("changes nothing for a master that never had a member, with the key or without it again", async () => {
+  it("changes nothing for a master that never had a member, whether the setting is added or deleted", async () => {
     const stack = await adoptedStack(twoOnMasters);
     for (const line of [{ etcd: false }, {}]) assert.deepEqual((await quickUp(stack.putLine(m3, line))).steps, []);
   });
 
-  it("is refused on all masters", async () => {
+  it("is refused if all masters have the setting", async () => {
     const stack = (await adoptedStack()).acknowledge(...smallClusterRisks);
     for (const name of [m0, m1, m2, m3]) stack.putLine(name, { etcd: false });
     assert.match(await refusalOfUp(stack), /no host would be left with a member of etcd/);
@@ -435,7 +435,7 @@ describe("a master with `etcd: false`", () => {
 });
 
 describe("a member that was removed manually", () => {
-  /** It was removed before the stack's first `up`, and was never declared. */
+  /** Returns a stack with a member that was never declared, and was removed before the first `up`. */
   async function neverDeclared(prepare: (cluster: Cluster) => void = () => undefined): Promise<Stack> {
     const cluster = installCluster(fourApart);
     removeMemberOf(cluster, cluster.machine(e3));
@@ -453,7 +453,7 @@ describe("a member that was removed manually", () => {
     assert.deepEqual(filesWith(stack.cluster, e3), []);
   });
 
-  it("is drift if nobody declares it: it is reported, and fixed without connecting to it", async () => {
+  it("is reported as drift if it is not declared, and is cleaned up without connecting to its host", async () => {
     const stack = await neverDeclared();
     assert.notDeepEqual(filesWith(stack.cluster, e3), []);
     const { plan, steps } = await stack.mustUp();
@@ -466,7 +466,7 @@ describe("a member that was removed manually", () => {
     await assertNoUpdate(stack);
   });
 
-  it("is left alone if its URL may be a member's under another name", async () => {
+  it("is left alone if its URL may belong to a current member under another name", async () => {
     const stack = await neverDeclared((cluster) => {
       cluster.edit(cluster.machine(m1), masterPaths.masterConfig, (text) =>
         text.replace(`  - https://${e2}:2379\n`, ""),

@@ -1,4 +1,4 @@
-/** The simulated cluster refuses what a real one refuses, and the product cannot get around its driver unnoticed. */
+/** Tests that the simulated cluster rejects what a real one rejects, and that the product cannot bypass its driver. */
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ describe("etcd", () => {
     return { cluster, machine };
   }
 
-  it("does not start under an old member id without data, but does as a member that was added for it", () => {
+  it("does not start without data under its old member id, but does start as a newly added member", () => {
     const { cluster, machine } = withEmptyData();
     assert.equal(isStarted(machine, "etcd.yaml"), false);
     const old = cluster.members[2]?.id ?? "";
@@ -75,7 +75,7 @@ it("a running API does not read its configuration again", () => {
   assert.equal(cluster.serves(machine), false);
 });
 
-it("a lost answer is read back from the model, and the run goes on", async () => {
+it("after a lost response, the result is read back from the cluster and the run continues", async () => {
   const stack = (await adoptedStack()).deleteLine(masterName(3));
   const run = await quickUp(stack, { how: "lose-answer", at: "remove-member", phase: "after" });
   assert.equal(run.succeeded, true);
@@ -83,14 +83,14 @@ it("a lost answer is read back from the model, and the run goes on", async () =>
   await assertNoUpdate(stack);
 });
 
-it("a simulated host runs no script", () => {
+it("a simulated host does not run shell scripts", () => {
   const cluster = installCluster();
   const driver = simulatedDriver(cluster, new Interrupter(undefined, () => undefined));
   const host = driver.connect(checkSettings({ ...configFor(cluster) }).ssh, () => undefined).host(site.master(0));
   assert.throws(() => host.ask("true", { what: "trying", deadline: 1 }), /a simulated host runs no scripts \(trying\)/);
 });
 
-it("the product does not know of the simulator", () => {
+it("the product's source does not refer to the simulator", () => {
   const sources = globSync(["index.ts", "{providers,components,commands}/**/*.ts"], { cwd: programRoot });
   assert.ok(sources.length > 100);
   assert.deepEqual(

@@ -1,4 +1,4 @@
-/** A returning master gets no requests until OpenShift SDN works on it. */
+/** Tests that a returning master gets no requests until OpenShift SDN works on it. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { Step } from "../../providers/engine/model/step.ts";

@@ -1,4 +1,4 @@
-/** What NO_PROXY gains when a master is added or returns. */
+/** Tests which entries are added to NO_PROXY when a master is added or returns. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -19,7 +19,7 @@ function editEnv({ cluster }: Stack, masters: readonly number[], change: (text: 
   }
 }
 
-describe("a new master gets each kind of name under which NO_PROXY has the others", () => {
+describe("a new master is added to NO_PROXY under the same kinds of names as the other masters", () => {
   const fourth = site.master(3);
   const aliasOf = ({ name }: NamedHost): string => name.replace(/-(\d).*/, "$1");
   const three = [0, 1, 2].map(site.master);
@@ -50,7 +50,7 @@ describe("a new master gets each kind of name under which NO_PROXY has the other
 describe("a returning master's NO_PROXY", () => {
   const adding = (item: string) => (text: string) => text.replace(".svc", `$&,${item}`);
 
-  it("gets what all remaining masters have gained, and not what only some have", async () => {
+  it("gets the entries added to all remaining masters, but not those added to only some", async () => {
     const stack = await adoptedStack();
     const before = envOf(stack, 1);
     await quickUp(stack.deleteLine(masterName(1)));
@@ -61,7 +61,7 @@ describe("a returning master's NO_PROXY", () => {
     await assertNoUpdate(stack);
   });
 
-  it("keeps NO_PROXY and no_proxy apart", async () => {
+  it("handles NO_PROXY and no_proxy separately", async () => {
     const stack = await adoptedStack();
     editEnv(stack, [0, 1, 2, 3], (text) => `${text}no_proxy=localhost\n`);
     const before = envOf(stack, 1);

@@ -1,4 +1,4 @@
-/** Nodes that are retired by their lines. */
+/** Tests retiring nodes by deleting their lines. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
@@ -94,7 +94,7 @@ describe("nodes whose lines are deleted", () => {
     await assertNoUpdate(stack);
   });
 
-  it("are planned with figures if their pods need most of the free capacity", async () => {
+  it("are planned with capacity figures if their pods need most of the free capacity", async () => {
     const large = { ...appPod("db", node1), asks: { cpu: 0.5, memory: 7 * 2 ** 30 } };
     const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
     const { notes } = await without(withApplications(stack, [large], []), node1).preflight();
@@ -129,7 +129,7 @@ describe("nodes whose lines are deleted", () => {
     await assertNoUpdate(stack);
   });
 
-  it("are known by the names of their Nodes, and reached as their deleted lines said", async () => {
+  it("are identified by their Node names, and reached with the SSH settings of their deleted lines", async () => {
     const stack = new Stack(installCluster({ nodes: 4 })).configure({ retireNodes: true }).deleteLine(node3);
     const machine = Object.assign(stack.cluster.machine(node3), { sshPort: 2222 });
     await quickUp(stack.putLine("mail.example.com", { address: machine.address, port: 2222 }, "nodes"));
@@ -138,7 +138,7 @@ describe("nodes whose lines are deleted", () => {
   });
 });
 
-describe("a line that retires nothing", () => {
+describe("no node is retired by a line that", () => {
   const { address } = site.node(1);
   const cases: Record<string, (stack: Stack) => Stack> = {
     "is deleted without retireNodes": (stack) => without(stack, node1).configure({ retireNodes: false }),
@@ -146,7 +146,7 @@ describe("a line that retires nothing", () => {
     "gets another address": (stack) => stack.putLine(node1, { address: "192.168.55.99" }),
   };
   for (const [what, edit] of Object.entries(cases))
-    it(`${what}, nor later`, async () => {
+    it(`${what}, even in a later run`, async () => {
       const stack = edit(await adoptedWithNodes());
       assert.deepEqual((await quickUp(stack)).steps, []);
       assert.deepEqual((await quickUp(stack.configure({ retireNodes: true }))).steps, []);
@@ -165,7 +165,7 @@ describe("a line that retires nothing", () => {
       assert.match(notes.join(), /only forgotten: node-1\S*, since .* is declared below/);
     });
 
-  it("is put back in the middle: the plan lists what is left to undo", async () => {
+  it("is added back during the retirement, and the plan lists what to undo", async () => {
     const stack = await adoptedWithNodes();
     await quickUp(without(stack, node1), killAt("stop-node-service"));
     const run = await quickUp(stack.putLine(node1));
@@ -173,7 +173,7 @@ describe("a line that retires nothing", () => {
     assert.match(run.notes.join("\n"), /node-1\S* stays, half retired: `oc adm uncordon node-1\.example\.com`/);
   });
 
-  it("was last seen by an earlier release: that is refused", async () => {
+  it("was last seen by an earlier release, which is refused", async () => {
     const stack = await adoptedWithNodes({ retireNodes: false });
     stack.state = withoutProperties(asFormat2(stack.state), ["knownNodes"]);
     const retire = (some: Stack): Stack => without(some, node1).configure({ retireNodes: true });
@@ -183,15 +183,15 @@ describe("a line that retires nothing", () => {
   });
 });
 
-describe("a node's retirement has an end", () => {
-  it("spares a host that gets its name and address next year, with or without a Node", async () => {
+describe("a node's retirement does not stay open forever", () => {
+  it("does not touch a host that gets the same name and address a year later, with or without a Node", async () => {
     const stack = without(await adoptedWithNodes(), infra1);
     const { cluster } = stack;
     await quickUp(stack);
     const successor = stack.waitDays(365).cluster.addMachine(infra1, site.infra(1).address);
     editHaproxies(cluster, (text) => text + backendText("again", [successor], 80));
     listInInventory(cluster, "nodes", infra1);
-    // only the outputs are renewed, for the new backend and the new line of the inventory
+    // Only the outputs are updated, because of the new backend and the new inventory line.
     const { steps, updated } = await quickUp(stack);
     const renewed = ["LoadBalancerPool lb-0.example.com", "LoadBalancerPool lb-1.example.com", "AnsibleInventory"];
     assert.deepEqual([steps, updated], [[], renewed]);
@@ -207,7 +207,7 @@ describe("a node's retirement has an end", () => {
     assert.deepEqual((await quickUp(stack.putLine(site.balancer(1).name))).steps, []);
   });
 
-  it("is finished by the next run if a part fails that outlives the Node", async () => {
+  it("is finished by the next run if a step fails after the Node was deleted", async () => {
     const stack = without(await adoptedWithNodes(), node1);
     await quickUp(stack, failAt("edit-inventory"));
     assert.deepEqual((await stack.mustUp()).actions, ["edit-inventory this machine"]);
@@ -215,7 +215,7 @@ describe("a node's retirement has an end", () => {
   });
 });
 
-describe("a node that may not leave", () => {
+describe("retiring a node is refused if it", () => {
   const cases: Record<string, readonly [change: (cluster: Cluster) => unknown, leaves: string[], says: RegExp]> = {
     "has another Node and machine": [
       (cluster) => Object.assign(cluster.node(node1), { created: 5, machine: "ab" }),
@@ -265,7 +265,7 @@ describe("a node that may not leave", () => {
     );
   });
 
-  /** Refusals that Preflight gives only after it has waited a minute. */
+  /** Returns the refusals that Preflight gives only after waiting for a minute. */
   async function awaited(change: (cluster: Cluster) => unknown, ...leaves: string[]): Promise<string> {
     const stack = without(await adoptedWithNodes(), ...leaves);
     change(stack.cluster);
@@ -308,7 +308,7 @@ describe("a node that is gone", () => {
       ]);
     });
 
-  it("only leaves pools and inventory, if somebody has deleted its Node", async () => {
+  it("is only removed from pools and inventory if its Node was already deleted", async () => {
     const stack = without(await adoptedWithNodes(), infra1);
     stack.cluster.deleteNode(infra1);
     const { steps } = await quickUp(stack);
@@ -343,7 +343,7 @@ describe("a node with an etcd member", () => {
     await assertNoUpdate(stack);
   });
 
-  it("gives up its two roles in two changes, in either order", async () => {
+  it("can give up its two roles in two separate changes, in either order", async () => {
     const start = await withMemberOnNode();
     assert.match(await refusalOfUp(start.copy().deleteLine(host)), /leaves as a node and as a host of etcd/);
     for (const lists of [
@@ -373,7 +373,7 @@ describe("the drains of several nodes", () => {
     );
   });
 
-  it("run together up to drain.atOnce, but never with a PDB or an application in common", async () => {
+  it("run in parallel up to drain.atOnce, unless they share a PDB or an application", async () => {
     const shared = { labels: new Map([["app", "web"]]) };
     const ways: [CapacityPod[], Pdb[]][] = [
       [[appPod("a", node1, shared), appPod("b", node2, shared)], [appBudget("web", 2)]],
@@ -390,7 +390,7 @@ describe("the drains of several nodes", () => {
     }
   });
 
-  it("are one line of the plan, and the routers another", async () => {
+  it("take one line of the plan, and the routers take another", async () => {
     const planOf = async (...names: string[]): Promise<string> =>
       oneLineOf((await without(await adoptedWithNodes(), ...names).mustUp()).plan);
     assert.match(
@@ -400,7 +400,7 @@ describe("the drains of several nodes", () => {
     assert.match(await planOf(infra1, node0, node1, node2, node3), /4 pods move: 5 hosts in 5 turns/);
   });
 
-  it("end with the node that a PDB blocks, which the plan reports; the others are drained", async () => {
+  it("leave the node that a PDB blocks until last, and the plan reports it", async () => {
     const stack = withApplications(await adoptedWithNodes(), [appPod("web", node1)], [appBudget("web", 0)]);
     const run = await withoutThree(stack).up();
     assert.deepEqual(wavesIn(run), [[node2], [node3], [node1]]);

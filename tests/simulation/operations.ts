@@ -1,4 +1,4 @@
-/** The main operations on a model of the lab, and the comparison of their steps with those on the lab itself. */
+/** Runs the main operations on a model of the lab, so that their steps can be compared with those on the real lab. */
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { readEntry } from "../../providers/remote/record/read.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
@@ -38,7 +38,7 @@ export interface ModelledOperation {
   readonly steps: ComparableSteps;
 }
 
-/** Runs the story on the model as it is run on the lab: each operation is killed once, and then finished. */
+/** Runs the scenario on the model in the same way as on the lab: each operation is killed once, and then finished. */
 export async function playOnModel(story: OperationStory): Promise<ModelledOperation[]> {
   const stack = modelOfLab(story);
   await quickUp(stack);
@@ -60,8 +60,8 @@ export async function playOnModel(story: OperationStory): Promise<ModelledOperat
 export type ComparableSteps = Record<string, { order: string; hosts: string[] }>;
 
 /**
- * What is left out: the order of hosts and the snapshot's host, which depend on who leads etcd and the controllers;
- * `delete-finished`, since the model has no finished pods; and `prune`, which commit b761816e does not have.
+ * Leaves out what cannot match: the order of hosts and the snapshot's host, which depend on the current leaders;
+ * `delete-finished`, because the model has no finished pods; and `prune`, which commit b761816e does not have.
  */
 function comparable(steps: JournalEntry["steps"]): ComparableSteps {
   const kept = steps.filter(({ does }) => does !== "prune" && does !== "record-end" && does !== "delete-finished");
@@ -71,7 +71,7 @@ function comparable(steps: JournalEntry["steps"]): ComparableSteps {
   }));
 }
 
-/** The steps of the last two runs in a transcript of the lab: the killed one, and the one that finished. */
+/** Returns the steps of the last two runs in a lab transcript: the killed run and the run that finished. */
 export function stepsInTranscript(transcript: string): ComparableSteps {
   const steps = transcript
     .split("\n")

@@ -1,6 +1,6 @@
 /**
- * Every ordered pair of operations: the first is interrupted in each of its resources, and then the second is asked
- * for. The run either does both, or its refusal leads to an order that works. `npm run test:all` plays them all.
+ * Tests ordered pairs of operations: the first is interrupted in each of its resources, then the second is requested.
+ * The run must either do both, or refuse with advice that leads to a working order. `npm run test:all` runs all pairs.
  */
 import { it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
@@ -10,7 +10,7 @@ import type { Stack } from "../../simulator/stack.ts";
 import { assertLeadsOut, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";
 
-/** In each resource that has steps: a kill before its first step, and a failure after its last. */
+/** Returns two interruptions for each resource with steps: a kill before its first step, and a failure after its last. */
 async function stopsOf(stack: Stack): Promise<Stop[]> {
   const whole = stack.copy();
   await quickUp(whole);

@@ -1,4 +1,4 @@
-/** A master is compared with its peers: before it returns or is replaced, and by `doctor`. */
+/** Tests how a master is compared with its peers before it returns or is replaced, and by `doctor`. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
@@ -20,7 +20,7 @@ const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterNam
 const newHash = sha256Hex("a new secret");
 const day = 86_400;
 
-/** master-3 is retired, and its line is back. */
+/** Returns a stack in which master-3 is retired and has just been declared again. */
 const aboutToReturn = (): Promise<Stack> =>
   preparedOnce("master-3 is about to return", async () => {
     const stack = (await adoptedStack()).deleteLine(m3);
@@ -101,7 +101,7 @@ describe("a return", () => {
       assert.equal(notes.filter((note) => note.startsWith(`${m3} differs`) && note.includes(title)).length, 1);
     });
 
-  it("leaves no hash of a password file in the state or on a page", async () => {
+  it("leaves no hash of a password file in the state or in the output", async () => {
     const stack = await aboutToReturn();
     const run = await changed(
       stack,
@@ -112,7 +112,7 @@ describe("a return", () => {
     assert.ok(!JSON.stringify([stack.state, stack.cluster.journal, run]).includes(newHash.slice(0, 8)));
   });
 
-  it("is judged by what most peers have", async () => {
+  it("is compared with what the majority of the peers have", async () => {
     const change = newSecret("service-signer.key");
     assert.equal((await changed(await aboutToReturn(), [m0], change).preflight()).refusal, "");
     assert.match(
@@ -131,7 +131,7 @@ describe("a return", () => {
     );
   });
 
-  it("of a master whose API never stopped is not held up", async () => {
+  it("is not blocked if the master's API never stopped", async () => {
     const stack = (await adoptedStack()).deleteLine(m3);
     await quickUp(stack, killAt("cordon", "after"));
     const run = await changed(stack, [m0, m1, m2], newSecret("service-signer.key")).putLine(m3).mustUp();
@@ -166,7 +166,7 @@ describe("doctor", () => {
     assert.deepEqual([differences, expiringCertificates, pendingCertificateRequests, unchecked].flat(), []);
   });
 
-  it("shows drift between the masters, which does not change its answers", async () => {
+  it("shows drift between the masters, but still says that each can be retired", async () => {
     const stack = changed(await adoptedStack(), [m2], newSecret("serviceaccounts.private.key"));
     const diagnosis = await changed(stack, [m0], harmless["an image"] ?? assert.fail()).doctor();
     assert.deepEqual(diagnosisSchema.parse(diagnosis), diagnosis);

@@ -1,4 +1,4 @@
-/** Pools that lose their last server, and pools that a playbook has renumbered. */
+/** Tests pools that lose their last server, and pools whose servers a playbook has renumbered. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
@@ -11,7 +11,7 @@ import { afterEachKill, assertNoUpdate, masterName, quickUp, refusalOfUp } from 
 
 const apiPool = "atomic-openshift-api";
 
-/** `name address` of a pool's servers, for each load balancer. */
+/** Returns a pool's servers as `name address`, for each load balancer. */
 const serversIn = ({ cluster }: Stack, pool: string): string[][] =>
   cluster.balancers.map((machine) =>
     parseServers(textOf(machine, haproxyPath))
@@ -36,7 +36,7 @@ describe("a router shard's only host leaves", () => {
     );
   });
 
-  it("leaves the pool empty once that is acknowledged, and the other pools with their servers", async () => {
+  it("leaves the pool empty once that is acknowledged, and the other pools keep their servers", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
     assert.match((await stack.mustUp()).notes.join("\n"), /backend shard is left without a server/);
     assert.deepEqual(serversIn(stack, "shard"), [[], []]);
@@ -50,7 +50,7 @@ describe("a router shard's only host leaves", () => {
       assert.deepEqual(serversIn(stack, "shard"), [[], []]);
     }));
 
-  it("does not give up a pool whose remaining server is DOWN", async () => {
+  it("does not allow emptying a pool whose remaining server is DOWN", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
     editHaproxies(stack.cluster, (text) => text + serverLine(site.node(0), 443));
     assert.match(await refusalOfUp(stack), /only hosts that leave are UP in backend shard/);
@@ -67,7 +67,7 @@ describe("`lone-server` does not empty the pool of the API", () => {
   ] as const)
     it(`whose only server is ${title}`, async () => {
       const stack = await adoptedStack({}, { retireNodes: true });
-      // the pool has a new name, so no lost line is put back
+      // The pool has a new name, so no missing server line is restored.
       editHaproxies(
         stack.cluster,
         (text) => text.replace(/(?: +server .*\n)+/, serverLine(leaving, 8443)).replaceAll(apiPool, "api") + more,

@@ -1,4 +1,4 @@
-/** How often a run queries the hosts, and that one query still finds the drift. */
+/** Tests how often a run queries the hosts, and that a single query still finds the drift. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
@@ -32,11 +32,11 @@ it("the plan of a retirement sends one command to each node", async () => {
   const [stack, counts] = [await adoptedStack({ nodes: 5 }), {} as Record<string, number>];
   const stop = { how: "kill", at: "backup" } as const;
   await stack.deleteLine(m3).mustUp({ skipPreview: true, stop, probes: counting(counts) });
-  // the others are the three masters and the two load balancers
+  // The five separate searches are on the three masters and the two load balancers.
   assert.deepEqual([counts["searchedNode"], counts["node"], counts["hostLeftovers"]], [5, undefined, 5]);
 });
 
-it("doctor asks each question once, for all masters", async () => {
+it("doctor runs each query once for all masters", async () => {
   const [stack, counts] = [await adoptedStack({ nodes: 5 }), {} as Record<string, number>];
   const { masters } = await stack.doctor(counting(counts));
   assert.deepEqual(new Set(masters.map(({ answer }) => answer)), new Set(["yes"]));
@@ -46,7 +46,7 @@ it("doctor asks each question once, for all masters", async () => {
 });
 
 describe("drift", () => {
-  it("is shown and repaired by up, and not with --refresh=false", async () => {
+  it("is shown and repaired by up, except with --refresh=false", async () => {
     const stack = await adoptedStack();
     loseServerLine(stack);
     assert.deepEqual((await stack.mustUp({ refresh: false })).steps, []);
@@ -64,7 +64,7 @@ describe("drift", () => {
   });
 });
 
-describe("an idle up renews the outputs", () => {
+describe("an idle up updates the outputs", () => {
   const moveLeader = ({ cluster }: Stack): void => void (cluster.leader = cluster.members[1]?.id ?? "");
 
   it("of the resource whose facts have changed", async () => {

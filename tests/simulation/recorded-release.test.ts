@@ -1,4 +1,4 @@
-/** What commit b761816e did and stored on the lab: the model takes the same steps, and today's code opens its states. */
+/** Compares with lab recordings of commit b761816e: the model takes the same steps, and its states can still be read. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
@@ -13,7 +13,7 @@ import { assertNoAction, textsOfSite } from "./support.ts";
 
 const recordings = readRecordings("b761816e");
 
-/** Puts the recorded state and its acknowledgements into a stack whose cluster is at the same point. */
+/** Loads the recorded state and its acknowledgements into a stack whose cluster is at the same point. */
 function withRecordedState(stack: Stack, { state, config, identities, transcript }: Recording): Stack {
   const { cluster } = stack;
   const { resources: stored } = (JSON.parse(state) as { checkpoint: { latest: { resources: CheckpointResource[] } } })
@@ -45,7 +45,7 @@ for (const story of operationStories)
 
       it(`${operation}: the model takes the steps that the lab took`, () => {
         const lines = recorded("finished").transcript.split("\n");
-        // that release restarted every API in a rejoin
+        // That release restarted every API during a rejoin.
         const kept = lines.filter((line) => operation !== "member-in" || !line.includes('"does":"restart-master"'));
         assert.deepEqual(steps, stepsInTranscript(kept.join("\n")));
       });
@@ -57,7 +57,7 @@ for (const story of operationStories)
         await assertNoAction(stack);
       });
 
-      it(`${operation}: a finished run's state opens, and nothing is changed`, async () => {
+      it(`${operation}: the state of a finished run is read, and nothing is changed`, async () => {
         const stack = withRecordedState(finished.copy(), recorded("finished"));
         await assertNoAction(stack);
         await assertNoAction(stack);
@@ -65,6 +65,6 @@ for (const story of operationStories)
     }
   });
 
-it("the recordings have no path of the machine that made them", () => {
+it("the recordings contain no local paths from the machine that made them", () => {
   assert.doesNotMatch(JSON.stringify(recordings), /"\/(?:tmp|work)\/|\/root\/\.cache/);
 });

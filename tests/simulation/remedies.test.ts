@@ -1,4 +1,4 @@
-/** Every refusal that offers an `acknowledge` line is passed by pasting that line, once. */
+/** Tests that whenever a refusal offers an `acknowledge` line, pasting that line once lets the run proceed. */
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,11 +21,11 @@ import { beforeArrival, withFinishedFiles } from "../engine/ledger/stories.ts";
 import { etcdName, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 interface Scenario {
-  /** The codes of the reasons that offer a risk. */
+  /** The codes of the refusals that offer a risk to acknowledge. */
   readonly codes: readonly RefusalCode[];
-  /** The risks that the line adds, without what follows their first colon. */
+  /** The names of the risks that the line adds, without the part after the first colon. */
   readonly risks: readonly string[];
-  /** A stack whose next `up` is refused. */
+  /** Creates a stack whose next `up` is refused. */
   readonly provoke: () => Promise<Stack>;
   readonly probes?: UpOptions["probes"];
 }
@@ -55,7 +55,7 @@ function withBarePod(stack: Stack, name: string): Stack {
 
 const denied = (): Promise<Unknown> => Promise.resolve({ unknown: "denied" });
 
-/** The model's pods have no `emptyDir`. */
+/** Fakes pods with local data, because the simulated pods have no `emptyDir`. */
 const withLocalData: UpOptions["probes"] = (simulated) => ({
   cluster: async (...asked) => {
     const facts = await simulated.cluster(...asked);
@@ -291,7 +291,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
 
 const sortedSet = (words: readonly string[]): string[] => [...new Set(words)].sort();
 
-/** The value of the refusal's `acknowledge` line, read as Pulumi reads it below `config:`. */
+/** Parses the refusal's `acknowledge` line in the same way as Pulumi would under `config:`. */
 function offeredRisks(refusal: string): string[] {
   const lines = refusal.split("\n").filter((line) => /^\s*openshift-masters:acknowledge:/.test(line));
   assert.equal(lines.length, 1, refusal);
@@ -314,7 +314,7 @@ describe("the `acknowledge` line of a refusal lets the next `up` succeed", () =>
     });
 });
 
-/** The files that pass `risks` with a code that is not a literal, and the codes that get risks there. */
+/** For each file that creates a refusal with `risks` and a computed code, the codes that it can produce. */
 const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
   "actions/etcd/join-refusals.ts": ["second-member"],
   "cluster/etcd/quorum.ts": ["below-three-masters", "even-members"],
@@ -331,11 +331,11 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
   "checks/etcd/quorum.ts": ["below-three-masters", "even-members"],
   "checks/list-of-masters/undeclared/verdicts.ts": ["undeclared-unreachable"],
   "checks/reaching-the-hosts/changed-hosts.ts": ["machine-changed", "member-changed"],
-  // `at` and `ofAll` only pass on the risks of other refusals
+  // `at` and `ofAll` only pass on the risks of other refusals.
   "formats/text/refusal.ts": [],
 };
 
-/** The codes of every `new Refusal` in a file of providers/ that is given `risks`. */
+/** Returns the code of every `new Refusal` with `risks` in a file of providers/. */
 function codesWithRisks(file: string, text: string): string[] {
   const codes: string[] = [];
   const visit = (node: ts.Node): void => {
@@ -356,13 +356,13 @@ function codesWithRisks(file: string, text: string): string[] {
 describe("the scenarios are complete", () => {
   const all = Object.values(scenarios);
 
-  it("every risk of the configuration has one", () => {
+  it("every risk that can be acknowledged has a scenario", () => {
     const { pattern = "" } = z.toJSONSchema(settingsSchema.shape.acknowledge.unwrap().element);
     const names = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
     assert.deepEqual(sortedSet(all.flatMap(({ risks }) => risks)), sortedSet(names));
   });
 
-  it("every refusal code that offers a risk has one", () => {
+  it("every refusal code that offers a risk has a scenario", () => {
     const cwd = join(import.meta.dirname, "../../providers");
     const offering = globSync("**/*.ts", { cwd }).flatMap((file) =>
       codesWithRisks(file, readFileSync(join(cwd, file), "utf8")),

@@ -1,4 +1,4 @@
-/** A master is replaced: by an empty machine at its address, or by one that was scaled up. */
+/** Tests replacing a master, either with an empty machine at the same address or with a scaled-up master. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -37,13 +37,13 @@ import {
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
 const [lb0, node0] = [site.balancer(0).name, nodeName(0)];
 
-/** A master may come before or after the last entry of NO_PROXY, and a scale-up lists it last in the inventory. */
+/** Normalizes the files for comparison, because a master's position in NO_PROXY and in the inventory may differ. */
 const textsWithout = (cluster: Cluster, ...except: string[]): Record<string, string> =>
   mapValues(textsOfSite(cluster, ...except), (text, key) =>
     key === "inventory" ? text.split("\n").sort().join("\n") : text.replace(",172.30.0.1", ""),
   );
 
-describe("a master's machine is lost, and an empty one has its name and address", () => {
+describe("a master's machine is lost, and an empty machine has its name and address", () => {
   const replace = (stack: Stack, name: string): Stack =>
     stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(name))));
   const lost = async (name = m2): Promise<Stack> => replace(await adoptedStack({ masters: 3 }), name);
@@ -79,7 +79,7 @@ describe("a master's machine is lost, and an empty one has its name and address"
       });
     });
 
-  it("the very next change may retire it, or find its machine lost again", async () => {
+  it("the next change can retire it, or replace its machine again", async () => {
     const stack = await lost();
     await quickUp(stack);
     const retired = await quickUp(
@@ -94,7 +94,7 @@ describe("a master's machine is lost, and an empty one has its name and address"
     assert.ok(kinds.includes("remove-lost-member"));
   });
 
-  it("given up at any step, with the machine powered off, it is retired as a dead master", async () => {
+  it("if the replacement is abandoned at any step and the machine is off, it is retired as a dead master", async () => {
     await afterEachKill(await lost(), async (stack) => {
       powerOff(stack, m2);
       await quickUp(stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`));
@@ -126,7 +126,7 @@ describe("a master's machine is lost, and an empty one has its name and address"
       assert.match(await refusalOfUp(stack.acknowledge(...risks)), says);
   });
 
-  it("an id that is left acknowledged does nothing to a master that works", async () => {
+  it("a machine id that stays acknowledged has no effect on a working master", async () => {
     const stack = await adoptedStack({ masters: 3 });
     assert.deepEqual((await quickUp(stack.acknowledge(newMachineRisk(stack.cluster.machine(m2))))).steps, []);
   });
@@ -178,14 +178,14 @@ describe("a master's machine is lost, and an empty one has its name and address"
   });
 });
 
-describe("a master was scaled up, without the load balancers", () => {
-  /** It works and is declared; the pools, and flannel, NO_PROXY and etcd.conf of the others, do not list it. */
+describe("a master was added by a scale-up that skipped the load balancers", () => {
+  /** The new master works and is declared, but is missing from the pools and from flannel, NO_PROXY and etcd.conf. */
   async function scaledUp(masters = 3): Promise<Stack> {
     const stack = await adoptedStack({ masters }, masters < 3 ? { acknowledge: [...smallClusterRisks] } : {});
     return stack.putLine(addMaster(stack.cluster, site.master(masters)).name);
   }
 
-  /** As if the four had always been there, and this one had been retired. */
+  /** Returns the expected files: those of a four-master cluster after this master has been retired. */
   async function textsAfterRetiring(name: string): Promise<object> {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(name));
@@ -195,7 +195,7 @@ describe("a master was scaled up, without the load balancers", () => {
   const poolEdits = (steps: readonly Step[]): string[] =>
     steps.flatMap((step) => (step.do === "balance" && step.host === lb0 ? [step.title.replace(/, reload.*/, "")] : []));
 
-  it("it is added wherever it is missing; if it is missing nowhere, it is only backed up", async () => {
+  it("it is added wherever it is missing, and is only backed up if it is listed everywhere", async () => {
     const stack = await scaledUp();
     await stack.mustUp();
     assert.deepEqual(textsWithout(stack.cluster), textsWithout(installCluster()));
@@ -206,7 +206,7 @@ describe("a master was scaled up, without the load balancers", () => {
     assert.deepEqual(kindsInOrder((await quickUp(whole.putLine(m3))).steps), ["backup", "snapshot"]);
   });
 
-  it("in place of a living master: it is in the pools first, and every API and flanneld restarts once", async () => {
+  it("replacing a working master, it enters the pools first, and every API and flanneld restarts once", async () => {
     const stack = (await scaledUp()).deleteLine(m0);
     const { steps } = await stack.mustUp();
     assert.deepEqual(poolEdits(steps), [`put ${m3} into the pools`, `take ${m0} out of the pools`]);
@@ -216,7 +216,7 @@ describe("a master was scaled up, without the load balancers", () => {
     assert.deepEqual(textsWithout(stack.cluster, m0), await textsAfterRetiring(m0));
   });
 
-  it("both edits of haproxy's file are among those that were shown, the second on what the first writes", async () => {
+  it("both edits of haproxy's file are in the preview, and the second builds on the first", async () => {
     const { steps } = await quickUp((await scaledUp()).deleteLine(m2));
     const edits = steps.filter((step) => step.do === "balance").filter(({ host }) => host === lb0);
     const [first, second] = edits.flatMap((step) => step.edits);
@@ -228,14 +228,14 @@ describe("a master was scaled up, without the load balancers", () => {
     );
   });
 
-  it("in place of a dead master: that one leaves the pools with the first reload", async () => {
+  it("replacing a dead master, the first reload removes the dead one from the pools", async () => {
     const stack = (await scaledUp()).deleteLine(m2).acknowledge(`host-gone:${m2}`);
     powerOff(stack, m2);
     assert.deepEqual(poolEdits((await quickUp(stack)).steps), [`put ${m3} into the pools, take ${m2} out`]);
     assert.deepEqual(textsWithout(stack.cluster, m2), await textsAfterRetiring(m2));
   });
 
-  it("in place of the only master: no pool or list is ever empty", async () => {
+  it("replacing the only master, no pool or list is ever empty", async () => {
     const stack = (await scaledUp(1)).deleteLine(m0).acknowledge("below-three-masters");
     await quickUp(stack);
     assert.match(
@@ -257,7 +257,7 @@ describe("a master was scaled up, without the load balancers", () => {
     });
   });
 
-  it("a node that did not answer gets the endpoint later, in a cluster from which a master has left before", async () => {
+  it("an unreachable node gets the endpoint later, even if a master was retired earlier", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     const node = stack.cluster.machine(node0);

@@ -1,4 +1,4 @@
-/** The `report` command after simulated retirements. */
+/** Tests the `report` command after simulated retirements. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -34,7 +34,7 @@ async function afterRetirement(more: Partial<StackConfig> = {}): Promise<Stack> 
 const kindsIn = ({ actions }: FollowUpReport): string[] => actions.map(({ kind }) => kind);
 const followUpLines = (summary: string): string[] => /^ +follow-up[^]*/m.exec(summary)?.[0].split("\n") ?? [];
 
-/** Fails the test if anything but the machine's id is read at the address. */
+/** Fails the test if anything other than the machine id is read from the address. */
 const forbidding =
   (address: string): UpOptions["probes"] =>
   (probes) =>
@@ -49,7 +49,7 @@ const forbidding =
       ]),
     );
 
-it("with both options, the summary and the report agree that only the disk is left", async () => {
+it("with `credentials: destroy` and `etcHosts: clean`, the summary and the report list only wiping the disk", async () => {
   const stack = await newStack(bothOptions);
   const { summary } = await stack.deleteLine(m3).mustUp();
   assert.match(summary, /follow-up +nothing but wiping the disk/);
@@ -58,7 +58,7 @@ it("with both options, the summary and the report agree that only the disk is le
   assert.match(reportText(report), /^Nothing is left but wiping the disk\./);
 });
 
-it("a stack without a retired host has nothing left", async () => {
+it("a stack without a retired host has no follow-up actions", async () => {
   const stack = await newStack();
   assert.equal(reportText(await stack.report()), "This stack has no retired host.\n");
   await assert.rejects(stack.report([m0]), /master-0.example.com is not a retired host of this stack. It has none/);
@@ -76,7 +76,7 @@ it("an action disappears once it is done", async () => {
   assert.equal((await stack.report()).done, true);
 });
 
-it("three nodes share their actions, and three lines of the summary", async () => {
+it("three nodes share the same actions, which take three lines of the summary", async () => {
   const stack = await newStack();
   for (const name of nodes) stack.deleteLine(name);
   const { summary, notes } = await stack.mustUp();
@@ -93,7 +93,7 @@ it("three nodes share their actions, and three lines of the summary", async () =
   );
 });
 
-it("the command for /etc/hosts deletes the entries and keeps a copy that a return finds", async (t) => {
+it("the command for /etc/hosts deletes the entries and keeps a copy that a return can use", async (t) => {
   const stack = await afterRetirement();
   const [command = ""] = (await stack.report()).actions[0]?.commands ?? [];
   const folder = mkdtempSync(join(tmpdir(), "report-"));
@@ -105,10 +105,10 @@ it("the command for /etc/hosts deletes the entries and keeps a copy that a retur
   assert.match(readdirSync(folder).join(), /hosts\.before-\d+/);
 });
 
-describe("nothing further is run at the address", () => {
+describe("no further command is run at an address", () => {
   const { address } = site.master(3);
 
-  it("of another machine", async () => {
+  it("that belongs to another machine", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     reinstall(stack.cluster, site.master(3));
     const report = await stack.report([], forbidding(address));
@@ -130,7 +130,7 @@ describe("nothing further is run at the address", () => {
   });
 });
 
-describe("no command destroys anything", () => {
+describe("no destructive command is suggested", () => {
   const assertNoShred = (report: FollowUpReport): void => {
     assert.equal(report.done, false);
     assert.doesNotMatch(JSON.stringify(report), /shred/);
@@ -161,7 +161,7 @@ describe("no command destroys anything", () => {
   });
 });
 
-describe("a host that does not answer", () => {
+describe("an unreachable host", () => {
   it("is not done until it is acknowledged as gone", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     setPower(stack.cluster, stack.cluster.machine(m3), false);
@@ -177,14 +177,14 @@ describe("a host that does not answer", () => {
     assert.equal((await stack.report()).done, true);
   });
 
-  it("and is declared leaves the search incomplete", async () => {
+  it("leaves the search incomplete if it is declared", async () => {
     const stack = await afterRetirement(bothOptions);
     stack.cluster.machine(site.node(0).name).ssh = false;
     assert.deepEqual(kindsIn(await stack.report()), ["check-again", "wipe-disk"]);
   });
 });
 
-it("a pending restart comes first, and the entries wait for it", async () => {
+it("a pending restart is listed first, and the /etc/hosts entries wait for it", async () => {
   const report = await (await afterRetirement({ ...bothOptions, restart: "later" })).report();
   assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
   assert.match(report.actions[1]?.title ?? "", /later: an API restart is pending/);
@@ -221,7 +221,7 @@ it("reads the states of earlier releases", async () => {
   }
 });
 
-it("the pages escape what a host says", async () => {
+it("text that comes from a host is escaped in the output", async () => {
   const stack = await afterRetirement();
   const report = await stack.report([], () => ({ machine: () => Promise.resolve({ unreachable: "<b>\u001b[2J" }) }));
   assert.match(reportText(report), /<b>\\x1b\[2J/);

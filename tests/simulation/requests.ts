@@ -1,4 +1,4 @@
-/** How an administrator asks for each operation, and follows the advice of refusals. */
+/** Simulates an administrator who requests each operation and follows the advice in refusals. */
 import assert from "node:assert/strict";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { findWayOut } from "../../simulator/invariants/advice.ts";
@@ -8,7 +8,7 @@ import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { masterName, nodeName } from "./support.ts";
 
-/** The two operations of a pair are about different hosts: `n` is 0 for the first, and 1 for the second. */
+/** The two operations of a pair use different hosts: `n` is 0 for the first, and 1 for the second. */
 interface OperationRequest {
   /** A change that is finished before either operation begins. */
   readonly before?: (stack: Stack, n: number) => unknown;
@@ -36,7 +36,7 @@ export const requestedOperations: Readonly<Record<string, OperationRequest>> = {
   "an adoption": { request: (stack, n) => stack.putLine(addMaster(stack.cluster, site.master(5 + n)).name) },
 };
 
-/** Runs `up`, follows the advice of a refusal, and then asks again for whatever that advice has postponed. */
+/** Runs `up`, follows the advice of any refusal, and then requests again whatever that advice postponed. */
 export async function assertLeadsOut(stack: Stack, accepted: Stack["config"]): Promise<void> {
   const wanted = structuredClone(stack.config);
   for (let round = 0; round < 4; round += 1) {

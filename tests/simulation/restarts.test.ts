@@ -1,4 +1,4 @@
-/** Which APIs restart when an etcd member is added again. */
+/** Tests which APIs restart when an etcd member is added again. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
@@ -18,7 +18,7 @@ const leaveBy = {
 
 for (const [operation, leave] of Object.entries(leaveBy))
   describe(`a ${operation}`, () => {
-    /** Two members are left, and every running API has read that list. Two more have been added since. */
+    /** The running APIs know only two members, and two more members have been added since they started. */
     async function beforeFifthMember(): Promise<Stack> {
       const stack = await adoptedStack({ masters: 5 }, { acknowledge: [...smallClusterRisks] });
       for (const n of [2, 3, 4]) leave(stack, n);
@@ -30,7 +30,7 @@ for (const [operation, leave] of Object.entries(leaveBy))
     const fewestKnown = ({ cluster }: Stack): number =>
       Math.min(...cluster.servingMasters.map(({ apiEndpoints }) => apiEndpoints.length));
 
-    it("restarts only the APIs that would know no more members than etcd may lose", async () => {
+    it("restarts only the APIs that could lose all the members they know while etcd keeps its quorum", async () => {
       const stack = await beforeFifthMember();
       const tooFew = stack.cluster.servingMasters.filter(({ apiEndpoints }) => apiEndpoints.length <= 2);
       const run = await stack.mustUp();
@@ -42,7 +42,7 @@ for (const [operation, leave] of Object.entries(leaveBy))
       assert.deepEqual((await stack.mustUp()).steps, []);
     });
 
-    it("restarts them after a kill, and with `restart: later` once that is `now`", async () => {
+    it("restarts them after a kill, and when `restart` changes from `later` to `now`", async () => {
       const stack = await beforeFifthMember();
       const later = stack.copy().configure({ restart: "later" });
       await stack.mustUp({ stop: killAt("restart-master") });

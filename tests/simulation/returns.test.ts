@@ -1,4 +1,4 @@
-/** A retired master comes back by its line. */
+/** Tests the return of a retired master whose line is added again. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
@@ -34,7 +34,7 @@ const adopted = (masters = 4): Promise<Stack> =>
     return stack;
   });
 
-/** Retired, and its line is back. */
+/** Returns a stack in which the master is retired and has just been declared again. */
 const declaredAgain = (name = m3): Promise<Stack> =>
   preparedOnce(`${name} declared again`, async () => {
     const stack = await adopted();
@@ -83,7 +83,7 @@ describe("a retired master's line is put back", () => {
     });
   });
 
-  it("a return that is given up at any kind of step is a retirement again, and the labels are not lost", async () => {
+  it("a return that is abandoned at any kind of step becomes a retirement again, and the labels are kept", async () => {
     const start = await declaredAgain();
     for (const kind of sampleOf([...new Set((await quickUp(start.copy())).steps.map((step) => step.do))])) {
       const stack = start.copy();
@@ -104,7 +104,7 @@ describe("a retired master's line is put back", () => {
     for (const name of [m3, m4]) assert.equal(stack.cluster.node(name).unschedulable, false);
   });
 
-  it("its own lists lose a master that left meanwhile, and no later run restarts an API", async () => {
+  it("a master that left in the meantime is removed from its lists, and no later run restarts an API", async () => {
     const stack = await adopted(5);
     await quickUp(stack.deleteLine(m3));
     await quickUp(stack.deleteLine(m4));
@@ -115,7 +115,7 @@ describe("a retired master's line is put back", () => {
     assert.deepEqual((await quickUp(stack)).steps, []);
   });
 
-  it("a setting that was added meanwhile stays, and a note says that the returning master lacks it", async () => {
+  it("a setting that was added in the meantime is kept, and a note says that the returning master lacks it", async () => {
     const stack = await declaredAgain();
     const { cluster } = stack;
     const audit = "auditConfig:\n  enabled: true\n";
@@ -129,7 +129,7 @@ describe("a retired master's line is put back", () => {
     );
   });
 
-  it("the first master is not first again if the CA has signed a certificate meanwhile", async () => {
+  it("the former first master does not become first again if the CA has signed a certificate in the meantime", async () => {
     const stack = await declaredAgain(m0);
     const holder = stack.cluster.machine(m1);
     holder.pki = { ...holder.pki, authority: [authorityOf("openshift", "20"), authorityOf("etcd", "1F")] };
@@ -138,7 +138,7 @@ describe("a retired master's line is put back", () => {
     assert.match(stack.cluster.inventory.text, /\[etcd\]\nmaster-0\S+\nmaster-1/);
   });
 
-  it("destroyed credentials are restored first, and the plan edits the file that they include", async () => {
+  it("destroyed credentials are restored first, and the plan edits a file that is restored with them", async () => {
     const stack = (await adopted()).configure({ credentials: "destroy" });
     await quickUp(stack.deleteLine(m3));
     assert.equal(configOf(stack.cluster, m3), "");
@@ -147,7 +147,7 @@ describe("a retired master's line is put back", () => {
     await assertAsBefore(stack, m3);
   });
 
-  it("a node that did not answer gets the endpoint later, and a cordon since then stays", async () => {
+  it("an unreachable node gets the endpoint later, and a cordon set in the meantime is kept", async () => {
     const stack = await declaredAgain();
     const node = stack.cluster.machine(nodeName(0));
     node.ssh = false;
@@ -162,7 +162,7 @@ describe("a retired master's line is put back", () => {
     );
   });
 
-  it("the very next change may be about this master, or about another one", async () => {
+  it("the next change can affect this master or another one", async () => {
     const stack = await declaredAgain();
     await quickUp(stack);
     const other = stack.copy().deleteLine(m0);
@@ -172,7 +172,7 @@ describe("a retired master's line is put back", () => {
     assert.deepEqual(startedOn(stack.cluster.machine(m3)), ["apiserver.yaml", "controller.yaml"]);
   });
 
-  it("then another master is retired and comes back, with no run in between", async () => {
+  it("another master can be retired and return right afterwards, with no run in between", async () => {
     const stack = await declaredAgain();
     await quickUp(stack);
     await quickUp(stack.deleteLine(m0));
@@ -270,7 +270,7 @@ describe("a return is refused, and nothing is touched", async () => {
       assert.match(await refusalOfUp(stack), says);
     });
 
-  it("two come back at once, or one while another leaves", async () => {
+  it("if two masters return at once, or one returns while another leaves", async () => {
     const stack = await adopted(5);
     await quickUp(stack.deleteLine(m3).deleteLine(m4));
     assert.match(
@@ -283,7 +283,7 @@ describe("a return is refused, and nothing is touched", async () => {
     );
   });
 
-  it("the state knows of no retirement", async () => {
+  it("if the state has no record of the retirement", async () => {
     assert.match(await refusalOfUp(start.copy().restoreState()), /is declared and is not a member of etcd/);
   });
 });

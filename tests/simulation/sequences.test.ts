@@ -1,4 +1,4 @@
-/** Operations that meet: in one change, after an interruption, or months apart. */
+/** Tests operations that interact: in one change, after an interruption, or months apart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -29,21 +29,21 @@ const [m0, m1, m2, m3, m4] = [masterName(0), masterName(1), masterName(2), maste
 const [node0, node1] = [nodeName(0), nodeName(1)];
 const small = { acknowledge: [...smallClusterRisks] };
 
-/** The master is retired, and brought back a month later. */
+/** Retires the master, and brings it back a month later. */
 async function retireAndRestore(stack: Stack, name: string): Promise<Stack> {
   await quickUp(stack.deleteLine(name));
   await quickUp(stack.waitDays(30).putLine(name));
   return stack;
 }
 
-/** The master's member leaves and joins again. */
+/** Removes the master's etcd member, and lets it rejoin. */
 async function removeAndRejoin(stack: Stack, name: string): Promise<Stack> {
   await quickUp(stack.putLine(name, { etcd: false }));
   await quickUp(stack.putLine(name));
   return stack;
 }
 
-/** The machine is lost, and the empty one in its place is acknowledged. */
+/** Replaces the master's machine with an empty one, and acknowledges the new machine id. */
 function loseAndAcknowledge(stack: Stack, name: string): Stack {
   return stack.acknowledge(
     ...stack.config.acknowledge,
@@ -51,7 +51,7 @@ function loseAndAcknowledge(stack: Stack, name: string): Stack {
   );
 }
 
-/** A replacement as in docs/replace.md. A week later there is a new backup. */
+/** Replaces a machine as described in docs/replace.md, and takes a new backup a week later. */
 async function replaceMachine(stack: Stack, name: string, acknowledgement: "removed" | "left in"): Promise<void> {
   await quickUp(loseAndAcknowledge(stack, name));
   if (acknowledgement === "removed") stack.config.acknowledge.pop();
@@ -76,7 +76,7 @@ describe("1. a retirement stops at the drain, and its line is put back while ano
     await assertRefusedOrReversed(stack.putLine(m3).deleteLine(m2));
   });
 
-  it("of two masters, the blocked one is kept", async () => {
+  it("of two leaving masters, the one whose drain is blocked can be kept", async () => {
     const stack = await adoptedStack({ masters: 5 }, small);
     await quickUp(stack.deleteLine(m3).deleteLine(m4), failAt("drain"));
     await assertRefusedOrReversed(stack.putLine(m3));
@@ -95,7 +95,7 @@ describe("1. a retirement stops at the drain, and its line is put back while ano
   });
 });
 
-describe("2. a node's line outlives its machine, and another Node gets the address", () => {
+describe("2. a node's line remains after its machine is gone, and another Node gets the address", () => {
   const successor = { name: nodeName(9), address: site.node(1).address };
   const adopted = (): Promise<Stack> => adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
 
@@ -174,7 +174,7 @@ describe("4. months after a return or a rejoin, a manual change is not undone", 
   }
 });
 
-describe("5. a refusal's advice leads out", () => {
+describe("5. following a refusal's advice resolves it", () => {
   it("a restored master is later reinstalled by openshift-ansible", async () => {
     const stack = await retireAndRestore(await adoptedStack(), m3);
     addMaster(stack.waitDays(90).cluster, site.master(3));
@@ -186,7 +186,7 @@ describe("5. a refusal's advice leads out", () => {
     assertSuccess(await loseAndAcknowledge(stack.waitDays(90).nightlyBackup().acknowledge(), m2).up());
   });
 
-  it("`etcd: false`, a new machine, and then an old state", async () => {
+  it("a master has `etcd: false` and a new machine, and then an old state is restored", async () => {
     const stack = await adoptedStack();
     const { state } = stack;
     await quickUp(stack.putLine(m2, { etcd: false }));
@@ -218,7 +218,7 @@ describe("6. the master that took over the CAs loses its machine before the next
     if (!hasEtcdCa(stack)) assert.match(oneLineOf(refusal + plan), /etcd's CA|authority of etcd|etcd's authority/);
   });
 
-  it("it is retired as dead: etcd's CA is kept, or the refusal names the master that still has it", async () => {
+  it("it is retired as dead: etcd's CA is kept, or the refusal shows which master still has it", async () => {
     const stack = await afterHandOver();
     setPower(stack.cluster, stack.cluster.machine(m1), false);
     const { refusal } = await stack
@@ -245,7 +245,7 @@ describe("7. a replacement's acknowledgement that is left in the file has no eff
     assert.deepEqual((await stack.putLine(m2).up()).actions, []);
   });
 
-  it("a node that was left behind is still updated later", async () => {
+  it("a node that was skipped is still updated later", async () => {
     const stack = await adoptedStack();
     await replaceMachine(stack, m1, "left in");
     const node = stack.cluster.machine(node0);
@@ -257,7 +257,7 @@ describe("7. a replacement's acknowledgement that is left in the file has no eff
     assert.ok(!flannelOn(stack, node0).includes(m3));
   });
 
-  it("another master's return still ends, so that a node can be retired", async () => {
+  it("another master's return still finishes, so that a node can be retired", async () => {
     const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
     await replaceMachine(stack, m0, "left in");
     await quickUp(await retireAndRestore(stack, m3));
@@ -269,7 +269,7 @@ describe("9. a master that comes back with `etcd: false` gets no member", () => 
   const assertNoJoin = async (stack: Stack): Promise<void> =>
     assert.ok(!(await stack.putLine(m3, { etcd: false }).up()).actions.includes("join-member master-3"));
 
-  it("its member does not start, and the error's advice is taken", async () => {
+  it("its member does not start, and the administrator follows the error's advice", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.machine(m3).etcdFault = "crashes";
@@ -300,7 +300,7 @@ describe("10. a dead node's address belongs to a router of another cluster", () 
 });
 
 describe("12. a master loses its machine during another master's retirement", () => {
-  it("one order of the two operations works, or the refusal names the way out", async () => {
+  it("one order of the two operations works, or the refusal explains what to do", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("restart-master"));
     loseAndAcknowledge(stack, m2);
@@ -314,7 +314,7 @@ describe("12. a master loses its machine during another master's retirement", ()
   });
 });
 
-describe("13. a return is given up, with `credentials: destroy` and `backup.keep: 1`", () => {
+describe("13. a return is abandoned, with `credentials: destroy` and `backup.keep: 1`", () => {
   it("the only archive with the master's credentials is kept", async () => {
     const stack = await adoptedStack();
     stack.configure({ credentials: "destroy", backup: { ...stack.config.backup, keep: 1 } });
@@ -325,7 +325,7 @@ describe("13. a return is given up, with `credentials: destroy` and `backup.keep
   });
 });
 
-describe("14. one `up` is enough, and its plan is true", () => {
+describe("14. one `up` is enough, and it does what its plan shows", () => {
   const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true, ...small });
 
   const afterRetirement = (): Promise<Stack> =>
@@ -335,7 +335,7 @@ describe("14. one `up` is enough, and its plan is true", () => {
       return stack;
     });
 
-  it("a return, and the line of a node whose Node is gone", async () => {
+  it("a master returns while the line of a node without a Node object is deleted", async () => {
     const stack = await afterRetirement();
     terminate(stack.cluster, stack.cluster.machine(node1));
     const { error, plan } = await stack.deleteLine(node1).putLine(m3).up();
@@ -343,7 +343,7 @@ describe("14. one `up` is enough, and its plan is true", () => {
     assert.doesNotMatch(plan, /masters and etcd as before/);
   });
 
-  it("a return and an adoption, without haproxy", async () => {
+  it("one master returns while another is adopted, without haproxy", async () => {
     const stack = await afterRetirement();
     const forgotten = Object.keys(stack.config.loadBalancers).map((name) => `balancer-forgotten:${name}`);
     stack.configure({ loadBalancers: {} }).acknowledge(...smallClusterRisks, ...forgotten);
@@ -372,22 +372,22 @@ describe("14. one `up` is enough, and its plan is true", () => {
     return { stack, run: await stack.deleteLine(m3).up() };
   }
 
-  it("a replacement is given up: the retirement's plan has no step of the return", async () => {
+  it("after an abandoned replacement, the retirement's plan has no step of the return", async () => {
     assert.doesNotMatch(oneLineOf((await replacementGivenUp()).run.plan), /go on .*(?:wait until the Node|master-3)/);
   });
 
-  it("a replacement is given up: the master can be brought back in one run", async () => {
+  it("after an abandoned replacement, the master can be brought back in one run", async () => {
     assertSuccess(await (await replacementGivenUp()).stack.putLine(m3).up());
   });
 });
 
-describe("15. the first master that a stack adopts gets into every node's flannel", () => {
+describe("15. the first new master that a stack adopts is added to flannel on every node", () => {
   async function scaledUp(): Promise<Stack> {
     const stack = await adoptedStack({ masters: 3 });
     return stack.putLine(addMaster(stack.cluster, site.master(3)).name);
   }
 
-  it("a node did not answer", async () => {
+  it("even if a node was unreachable", async () => {
     const stack = await scaledUp();
     const node = stack.cluster.machine(node0);
     node.ssh = false;
@@ -397,7 +397,7 @@ describe("15. the first master that a stack adopts gets into every node's flanne
     assert.ok(flannelOn(stack, node0).includes(m3));
   });
 
-  it("the run was killed before the nodes", async () => {
+  it("even if the run was killed before it reached the nodes", async () => {
     const stack = await scaledUp();
     await quickUp(
       stack,

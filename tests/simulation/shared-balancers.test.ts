@@ -1,4 +1,4 @@
-/** A haproxy that runs on a master or a node. */
+/** Tests a haproxy that runs on a master or a node. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
@@ -103,7 +103,7 @@ describe("haproxy on a master", () => {
     await quickUp(start);
     await afterEachKill(start.putLine(shared), async (stack) => {
       await quickUp(stack);
-      // the restarts of the APIs may wait for a further run
+      // The API restarts may be postponed to another run.
       await quickUp(stack);
       assert.deepEqual(poolsWith(stack, shared), [first, shared, infra]);
       assert.deepEqual(groupsOf(stack, shared), ["masters", "etcd", "nodes", "lb"]);
@@ -119,7 +119,7 @@ describe("haproxy on a master", () => {
   });
 
   for (const step of ["cordon", "remove-member"] as const)
-    it(`a retirement that is killed after ${step} is finished without its state`, async () => {
+    it(`a retirement that is killed after ${step} is finished even if its state is lost`, async () => {
       const stack = (await adopted()).deleteLine(shared, "masters");
       await quickUp(stack, killAt(step, "after"));
       await stack.restoreState().mustUp();
@@ -137,7 +137,7 @@ describe("haproxy on a master", () => {
     await stack.deleteLine(other).acknowledge("below-three-masters", "even-members").mustUp();
   });
 
-  it("deleting only its line changes nothing, and is remembered for the next retirement", async () => {
+  it("deleting only the load balancer's line changes nothing, and is remembered for the next retirement", async () => {
     const stack = (await adopted()).deleteLine(shared, "loadBalancers");
     await assertNoAction(stack);
     assert.match(await refusalOfUp(stack.deleteLine(other)), /balancer-forgotten:master-3\.example\.com/);
@@ -206,7 +206,7 @@ describe("haproxy on a node", () => {
     assert.deepEqual(textsOfSite(stack.cluster), before);
   });
 
-  it("the deleted line is a request only if the host had both lines", () => {
+  it("deleting the node's line retires it only if the host was already declared in both lists", () => {
     const { config } = installed().deleteLine(infra, "nodes");
     const { address } = site.infra(0);
     const retired = (record: Ledger["hosts"][string]): string[] =>

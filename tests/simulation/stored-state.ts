@@ -1,4 +1,4 @@
-/** Opens a state that Pulumi wrote on the lab, on the simulated cluster. */
+/** Loads a state that Pulumi wrote on the lab into the simulated cluster. */
 import { type Inputs, resourceLabel } from "../../providers/engine/model/inputs.ts";
 import type { StackState } from "../../simulator/engine.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
@@ -10,7 +10,7 @@ export interface CheckpointResource {
   readonly outputs?: Inputs;
 }
 
-/** Our resources among those of a checkpoint. */
+/** Returns this program's resources from a Pulumi checkpoint. */
 export const resourcesIn = (stored: readonly CheckpointResource[]): StackState["resources"] =>
   Object.fromEntries(
     stored.flatMap(({ urn, inputs = {}, outputs = {} }) => {

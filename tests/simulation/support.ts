@@ -1,4 +1,4 @@
-/** What the stories on the simulated cluster share. */
+/** Shared helpers for the tests that run on the simulated cluster. */
 import assert from "node:assert/strict";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { type Stop, killAt } from "../../simulator/interruption.ts";
@@ -12,7 +12,7 @@ export const masterName = (n: number): string => site.master(n).name;
 export const nodeName = (n: number): string => site.node(n).name;
 export const etcdName = (n: number): string => site.etcd(n).name;
 
-/** A successful `up` without a preview, which halves its cost. */
+/** Runs a successful `up` without a preview, which halves the time. */
 export const quickUp = (stack: Stack, stop?: Stop): Promise<Run> => stack.mustUp({ skipPreview: true, stop });
 
 export function powerOff(stack: Stack, name: string): Stack {
@@ -22,7 +22,7 @@ export function powerOff(stack: Stack, name: string): Stack {
 
 export const oneLineOf = (text: string): string => text.replace(/\s+/g, " ");
 
-/** @returns the refusal on one line, after checking that nothing was done */
+/** Asserts that `up` is refused without doing anything, and returns the refusal as one line. */
 export async function refusalOfUp(stack: Stack): Promise<string> {
   const { refusal, steps } = await stack.up({ skipPreview: true });
   assert.deepEqual(steps, []);
@@ -34,14 +34,14 @@ export async function assertNoUpdate(stack: Stack): Promise<void> {
   assert.deepEqual((await quickUp(stack)).updated, []);
 }
 
-/** An `up` may take backups, but changes nothing in the cluster. */
+/** Asserts that an `up` changes nothing in the cluster. It may take backups. */
 export async function assertNoAction(stack: Stack): Promise<Run> {
   const run = await quickUp(stack);
   assert.deepEqual(run.actions, []);
   return run;
 }
 
-/** The kinds of the steps, without those that only keep books, and without repetitions in a row. */
+/** Returns the kinds of the steps, without bookkeeping steps and consecutive duplicates. */
 export const kindsInOrder = (steps: readonly Step[]): string[] =>
   steps
     .map((step) => step.do)
@@ -50,7 +50,7 @@ export const kindsInOrder = (steps: readonly Step[]): string[] =>
 
 export const startedOn = (machine: Machine): string[] => components.filter((name) => isStarted(machine, name)).sort();
 
-/** Every text of the site by `host:path`, and the inventory. @param except a host, or one file as `host:path` */
+/** Returns all files by `host:path`, and the inventory. `except` omits a host, or a single `host:path`. */
 export function textsOfSite({ machines, inventory }: Cluster, ...except: readonly string[]): Record<string, string> {
   const files = machines
     .filter(({ name }) => !except.includes(name))
@@ -61,8 +61,8 @@ export function textsOfSite({ machines, inventory }: Cluster, ...except: readonl
 }
 
 /**
- * Kills the stack's next `up` before each of its steps in turn, on a copy.
- * @param then continues from there, with the killed run and one that was not killed
+ * Kills the stack's next `up` before each of its steps in turn, each time on a copy of the stack.
+ * @param then called after each kill, with the killed run and an uninterrupted run
  */
 export async function afterEachKill(
   start: Stack,

@@ -42,10 +42,7 @@ import { isAddress, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { formerMembers } from "./former-members.ts";
 
-/**
- * @param masters the operations that have been decided for the masters
- * @param retiring the masters that may leave in this run
- */
+/** `masters` holds the operations already decided for the masters, and `retiring` the masters that may leave now. */
 export function decideMembers(
   situation: DecisionInput,
   masters: Operations<"master">,

@@ -1,4 +1,4 @@
-/** An API server that only lists the objects it is given, for the real kubectl. */
+/** A fake Kubernetes API server that serves a fixed list of objects to the real kubectl. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -61,9 +61,9 @@ function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, 
 }
 
 export interface FakeApiOptions {
-  /** Whether it has the API group of OpenShift SDN. Default: true. */
+  /** Whether the server has the API group of OpenShift SDN. Default: true. */
   readonly hasSdn?: boolean;
-  /** A path that it answers with an error. */
+  /** A URL path for which the server returns an error. */
   readonly failing?: string;
 }
 
@@ -89,6 +89,6 @@ export async function withFakeApi<T>(
   }
 }
 
-/** A script for a played host's `oc`: the lab's kubectl, which talks to the API at `url`. */
+/** Returns an `oc` script for a fake host. It runs the lab's kubectl against the API at `url`. */
 export const kubectlScript = (url: string): string =>
   `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`;

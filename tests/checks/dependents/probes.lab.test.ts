@@ -1,4 +1,4 @@
-/** The real probes run the lab's kubectl on a fixture's objects; the simulator then retires hosts with those facts. */
+/** Runs the real probes with kubectl against fixture objects, then retires hosts in the simulator using those facts. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ import { masterName, nodeName, oneLineOf, refusalOfUp } from "../../simulation/s
 import { PlayedHost } from "../../support/fake-host.ts";
 import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from "./fake-api.ts";
 
-/** Runs the probes on a master whose name server knows `files.example.com` as node-1. */
+/** Runs the probes on a master where `files.example.com` resolves to node-1. */
 async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptions = {}) {
   const played = new PlayedHost(["mktemp"]);
   const host = { ask: (script: string) => played.run(script) } as unknown as RemoteHost;
@@ -32,7 +32,7 @@ async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptio
   }
 }
 
-/** A stack on a cluster that has these objects in place of its own pods. */
+/** Returns a stack whose cluster has the fixture's objects instead of the default pods. */
 async function stackWith(fixture: string): Promise<Stack> {
   const text = readFileSync(join(import.meta.dirname, `../../fixtures/dependents/${fixture}.yaml`), "utf8");
   const given = parse(text, { merge: true }) as ApiObject[];
@@ -64,8 +64,8 @@ async function assertNothingDependsOn(stack: Stack, name: string): Promise<void>
   assert.doesNotMatch(notes.join("\n"), new RegExp(`^${name} (?:serves|has|runs|hosts) `, "m"));
 }
 
-describe("data", () => {
-  it("in a host's folders is refused by name, and logs and read-only mounts are not", async () => {
+describe("data on a leaving host", () => {
+  it("is refused if it is in a host directory, except for logs and read-only mounts", async () => {
     const stack = await stackWith("host-folders");
     const expected = {
       [site.infra(1).name]: /only copy of the hostPath volume registry-volume \(default\/registry-claim\)/,
@@ -77,14 +77,14 @@ describe("data", () => {
     await assertNothingDependsOn(stack, nodeName(2));
   });
 
-  it("that a master or node exports by NFS is refused; a filer with a similar name is not the node", async () => {
+  it("is refused if the host exports it by NFS, but not if a file server only has a similar name", async () => {
     const stack = await stackWith("nfs");
     assert.match(await refusalWithout(stack, masterName(0)), /serves the NFS volume registry-volume/);
     assert.match(await refusalWithout(stack, nodeName(3)), /serves the NFS volume pv0007 \(shop\/database\)/);
     await assertNothingDependsOn(stack, nodeName(4));
   });
 
-  it("is found in every form in which a volume names its host", async () => {
+  it("is found however the volume refers to its host", async () => {
     const stack = await stackWith("forms");
     const expected = [
       /serves the iSCSI volume iscsi; it serves the Ceph volume rbd; it serves the NFS volume by-alias\./,
@@ -95,7 +95,7 @@ describe("data", () => {
     for (const [at, says] of expected.entries()) assert.match(await refusalWithout(stack, nodeName(at + 1)), says);
   });
 
-  it("on GlusterFS is refused until the advice is followed, and its client is not", async () => {
+  it("is refused for a GlusterFS server until the advice is followed, but not for a GlusterFS client", async () => {
     const stack = await stackWith("gluster");
     const refusal = await refusalWithout(stack, nodeName(1));
     assert.match(refusal, /in the Endpoints shop\/glusterfs-dynamic-database/);
@@ -115,7 +115,7 @@ describe("data", () => {
   });
 });
 
-it("members of Elasticsearch share only a Service, and are drained one after the other", async () => {
+it("Elasticsearch pods that share only a Service are drained one at a time", async () => {
   const start = await stackWith("elasticsearch");
   for (const atOnce of [1, 2]) {
     const stack = start.copy().configure({ drain: { atOnce } });
@@ -139,7 +139,7 @@ it("an egress IP that no other node takes over is refused, with the commands tha
   await assertNothingDependsOn(stack, nodeName(4));
 });
 
-it("a pod with nodeName in its template is refused; once that is accepted, it does not block the drain", async () => {
+it("a pod with nodeName in its template is refused, and does not block the drain once that is acknowledged", async () => {
   const stack = (await stackWith("pinned")).deleteLine(nodeName(1));
   assert.match(await refusalOfUp(stack), /shop\/licences-1-aaaaa, which cannot move: its template has nodeName/);
   const { plan } = await stack.acknowledge("no-host-left:licences-1").mustUp();
@@ -147,7 +147,7 @@ it("a pod with nodeName in its template is refused; once that is accepted, it do
   assert.equal(stack.cluster.findNode(nodeName(1)), undefined);
 });
 
-it("the volumes are listed on their own if the pods cannot be listed", async () => {
+it("volumes are still listed if the pods cannot be listed", async () => {
   const volume = { kind: "PersistentVolume", metadata: { name: "pv-1" }, spec: { nfs: { server: "10.0.0.9" } } };
   const { room, storage } = await collectFacts([volume], { failing: "/api/v1/pods" });
   assert.equal(ifKnown(room), undefined);
@@ -155,11 +155,11 @@ it("the volumes are listed on their own if the pods cannot be listed", async () 
 });
 
 describe("the egress IPs", () => {
-  it("of a cluster without the SDN's API are none", async () => {
+  it("are empty if the cluster has no SDN API", async () => {
     assert.deepEqual((await collectFacts([], { hasSdn: false })).egress, { subnets: [], projects: [] });
   });
 
-  it("are unknown if a query fails, even the one for the API's groups", async () => {
+  it("are unknown if any query fails, including the query for API groups", async () => {
     for (const failing of ["/apis", "/apis/network.openshift.io/v1/netnamespaces"])
       assert.match(JSON.stringify((await collectFacts([], { failing })).egress), /^\{"unknown":.*denied/);
   });

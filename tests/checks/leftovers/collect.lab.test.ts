@@ -1,4 +1,4 @@
-/** The scripts that find leftovers and credentials. */
+/** Tests the scripts that search for leftovers and credentials, over a real SSH connection. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { credentialFacts, credentialsScript } from "../../../providers/cluster/credentials/facts.ts";
@@ -9,7 +9,7 @@ import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { CredentialTree } from "../../resources/retirement-report/credential-tree.ts";
 
-describe("the scripts over a real sshd", () => {
+describe("the search scripts over a real sshd", () => {
   let sshd: Sshd;
   let connections: Connections;
   before(async () => {
@@ -20,7 +20,7 @@ describe("the scripts over a real sshd", () => {
     await connections.close();
     await sshd.stop();
   });
-  it("arrive whole, and give an answer that ends", async () => {
+  it("are transferred intact and return complete output", async () => {
     const host = connections.host({ name: "here", address: "127.0.0.1" });
     const run = async (script: string) => (await host.ask(script, { what: "looking", deadline: 60, ok: "any" })).stdout;
     const words = hostPatterns("master-3.no-such-host.example.com", "203.0.113.21");

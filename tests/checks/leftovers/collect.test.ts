@@ -1,7 +1,4 @@
-/**
- * Who is asked for the leftovers, and the final report as the resource's life makes it: on a session whose hosts answer
- * from a table.
- */
+/** Tests which hosts are searched for leftovers, and the final report, using a fake session with canned responses. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { collectLeftovers } from "../../../providers/checks/leftovers/collect.ts";
@@ -22,7 +19,7 @@ import { changeWithout, master, mastersOf, probed, removalPlanOf, unreachable } 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.example.com"];
 
-/** Hosts that have no leftovers, unless the table says otherwise; an Error is thrown. */
+/** A fake session whose hosts have no leftovers, unless `said` holds a response. An Error in `said` is thrown. */
 class AnsweringHosts extends Learning {
   readonly chain = retirementChain;
   settings = changeWithout(4, [3]).settings;
@@ -45,7 +42,7 @@ class AnsweringHosts extends Learning {
     return this as unknown as Session;
   }
   forget(): void {
-    // nothing is remembered here
+    // This fake has no cache.
   }
   permit(): Promise<void> {
     return Promise.resolve();
@@ -68,8 +65,8 @@ class AnsweringHosts extends Learning {
   }
 }
 
-describe("who is asked", () => {
-  it("masters that stay, load balancers and nodes at once, the cluster through the first master; not the one that leaves", async () => {
+describe("the search for leftovers", () => {
+  it("covers remaining masters, load balancers, nodes and the cluster, but not the leaving master", async () => {
     const { world, change } = removalPlanOf(4, [3]);
     const hosts = new AnsweringHosts(world);
     hosts.said[`leftovers ${node0}`] = probed({ leftovers: "named 0 7, /etc/hosts\nend\n" });
@@ -89,7 +86,7 @@ describe("who is asked", () => {
       unknown: [],
     });
   });
-  it("nobody leaves, or whoever left is visited no more: nobody is asked", async () => {
+  it("queries no host if none leaves, or if the leaving host is no longer contacted", async () => {
     const { world, change } = removalPlanOf(4, []);
     const hosts = new AnsweringHosts(world);
     assert.deepEqual(await collectLeftovers(hosts.session, world, change), {});
@@ -99,7 +96,7 @@ describe("who is asked", () => {
     );
     assert.deepEqual(hosts.asked, []);
   });
-  it("whoever could not be reached a moment ago is not tried again, and whoever fails now is told; it never throws", async () => {
+  it("skips hosts that were just unreachable, reports hosts that fail now, and never throws", async () => {
     const { world: whole, change } = removalPlanOf(4, [3]);
     const world = unreachable(unreachable(whole, node0), m0);
     const hosts = new AnsweringHosts(world);
@@ -114,10 +111,10 @@ describe("who is asked", () => {
   });
 });
 
-/** Without the proof of the cluster before it, which waits for kubelets and controllers. */
+/** The report resource without its cluster verification, which would wait for kubelets and controllers. */
 const reporting = { ...retirementReport, plan: planReport };
 
-describe("the report at the end", () => {
+describe("the final report", () => {
   let printed: string[] = [];
   beforeEach(() => {
     printed = [];
@@ -129,7 +126,7 @@ describe("the report at the end", () => {
     (await plainProvider(reporting, () => hosts.session).update?.("id", olds, news))?.outs as Record<string, unknown>;
   const reportIn = (outs: Record<string, unknown>) => outs["report"] as Record<string, RetirementRecord>;
 
-  it("looks at the retired host, tells, and is kept beside those of earlier changes", async () => {
+  it("checks the retired host, prints the result, and is stored next to earlier reports", async () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
     hosts.said[`credentials ${m3}`] = probed({
       credentials:
@@ -162,18 +159,18 @@ describe("the report at the end", () => {
     assert.match(message, /\$ shred -u -- \/etc\/origin\/master\/admin\.kubeconfig/);
     assert.deepEqual([outs["pending"], outs["masters"]], [[], three]);
   });
-  it("a host that cannot be reached any more is reported as such, and the update does not fail", async () => {
+  it("reports a host that has become unreachable, and the update does not fail", async () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
     hosts.said[`credentials ${m3}`] = new Error("no route\x1b[2J");
     const record = reportIn(await update(hosts, { masters: four }, { masters: three }))[m3];
     assert.deepEqual([record?.reachable, record?.seen], [false, "no route\\x1b[2J"]);
     assert.ok(printed.every((line) => !line.includes("\x1b")));
   });
-  it("credentials are destroyed first: where that fails the next update does both", async () => {
+  it("destroys credentials before it reports, and the next update does both if destroying fails", async () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
     hosts.settings = { ...hosts.settings, credentials: "destroy" };
     hosts.said[`files ${m3}`] = new Error("the link broke");
-    // an error without properties makes the engine keep the old state, in which the report is still due
+    // After an error without `properties`, Pulumi keeps the old state, in which the report is still pending.
     await assert.rejects(
       update(hosts, { masters: four }, { masters: three }),
       (error: Error) => error.message.includes("the link broke") && !("properties" in error),
@@ -188,18 +185,18 @@ describe("the report at the end", () => {
       /The credentials on it were destroyed; left are .*:\n.*none of those that are known/,
     );
   });
-  it("one that was gone already is not asked", async () => {
+  it("does not query a host that was already gone", async () => {
     const hosts = new AnsweringHosts(unreachable(removalPlanOf(4, [3]).world, m3));
     const record = reportIn(await update(hosts, { masters: four }, { masters: three }))[m3];
     assert.equal(record?.reachable, false);
     assert.ok(!hosts.asked.some((command) => command.startsWith("credentials")));
   });
-  it("nobody leaves: nothing is looked at, told or lost", async () => {
+  it("queries and prints nothing if no host leaves, and keeps earlier reports", async () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, []).world);
     const outs = await update(hosts, { masters: three, report: { [m3]: { at: "before" } } }, { masters: four });
     assert.deepEqual([outs["report"], hosts.asked, printed], [{ [m3]: { at: "before" } }, [], []]);
   });
-  it("a preview shows its step only when a change is due", async () => {
+  it("appears in a preview only if a change is pending", async () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
     const provider = plainProvider(reporting, () => hosts.session);
     await provider.check?.({ masters: three, retired: { [m3]: "192.168.55.21" } }, { masters: three });

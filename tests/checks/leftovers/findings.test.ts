@@ -1,7 +1,4 @@
-/**
- * What the leftovers become: the resource whose own edit takes the line out, or what is left to the administrator; and
- * how Preflight tells it.
- */
+/** Tests how each leftover is assigned to a resource or to the administrator, and how Preflight reports it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isLeftToPeople, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
@@ -34,7 +31,7 @@ const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const [lb0, node0] = ["lb-0.example.com", "node-0.example.com"];
 const none: HostLeftovers = { named: [], unread: [], cut: "" };
 
-/** Leftovers: what the texts of this world say, as the hosts' grep would find it, and `more` besides. */
+/** Adds the leftovers that grep would find in the files of this world, plus those in `more` and `objects`. */
 function swept(
   world: World,
   change: Change,
@@ -94,27 +91,28 @@ const leftOf = (found: readonly Finding[], what: string): string => {
     : assert.fail(`nothing is left in ${what}`);
 };
 
-describe("a name of the API that DNS has several masters for", () => {
+describe("a DNS name of the API that resolves to several masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const messageFrom = (...addresses: readonly string[]) => {
     const api = [{ name: "api.example.com", addresses }];
     const hosts = { [m0]: { ...none, api }, [node0]: { ...none, api } };
     return judge({ ...world, leftovers: { hosts, cluster: { named: [], unknown: [] } } }, change, mastersOf(4));
   };
-  it("the leaving one is to be taken out of it, by a person", () => {
+  it("is reported as a manual step if it includes the leaving master", () => {
     const { refusals, left = [] } = messageFrom("192.168.55.8", "192.168.55.12", "192.168.55.21");
     assert.deepEqual(refusals, []);
     assert.deepEqual(left, ["the name api.example.com names master-3.example.com on 2 hosts"]);
   });
-  it("leading to it alone, it would take the API from every kubelet: refused", () =>
+  it("is refused if it resolves only to the leaving master, because every kubelet would lose the API", () =>
     assert.match(
       messageFrom("192.168.55.21").refusals.join(),
       /a kubelet that stays asks a master that leaves: the name api\.example\.com on .*192\.168\.55\.21 alone/,
     ));
-  it("without it nothing is told", () => assert.deepEqual(messageFrom("192.168.55.8").left, []));
+  it("is not reported if it does not include the leaving master", () =>
+    assert.deepEqual(messageFrom("192.168.55.8").left, []));
 });
 
-describe("a master that stays as a load balancer", () => {
+describe("a retired master that remains a load balancer", () => {
   const { world, change: plain } = removalPlanOf(4, [3]);
   const change: Change = {
     ...plain,
@@ -138,7 +136,7 @@ describe("a master that stays as a load balancer", () => {
       assert.deepEqual([askersAt(9443), askersAt(8443)], [[], ["kubelet"]]);
     });
 
-  it("another mention may be right", () =>
+  it("other references get the advice that they may still be valid", () =>
     assert.match(
       leftOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
       /^keep it if it refers to the load balancer/,
@@ -152,7 +150,7 @@ describe("a healthy cluster that loses master-3", () => {
     object("ConfigMap", "kube-system", "openshift-master-controllers", "leader"),
     object("Lease", "kube-system", "kube-controller-manager", "holderIdentity"),
   ];
-  it("every place is mended by a resource of the chain", () => {
+  it("every reference is removed by one of the resources", () => {
     const found = leftoverFindings(swept(world, change, {}, objects), change);
     assert.deepEqual(found.filter(({ outcome }) => isLeftToPeople(outcome)).map(findingsBrief), []);
     const messages = found.map(findingsBrief);
@@ -169,7 +167,7 @@ describe("a healthy cluster that loses master-3", () => {
     ])
       assert.ok(messages.includes(line), `${line}\nis not among\n${messages.join("\n")}`);
   });
-  it("a kubelet that stays and asks a master that leaves is refused, with file, line and remedy", () => {
+  it("a remaining kubelet that uses the leaving master is refused, with file, line and fix", () => {
     const kubelet = [{ leaving: m3, path: "/etc/origin/node/node.kubeconfig", lines: [5] }];
     const more = { [master(0)]: kubelet, "node-0.example.com": kubelet };
     const { refusals } = judge(swept(world, change, more, objects), change, mastersOf(4));
@@ -179,7 +177,7 @@ describe("a healthy cluster that loses master-3", () => {
       /^a kubelet that stays asks a master that leaves: \/etc\/origin\/node\/node\.kubeconfig:5 on master-0.*, node-0.*: .*oc config set-cluster/,
     );
   });
-  it("Preflight tells by whom, in one note, and nothing else", () => {
+  it("Preflight lists the responsible resources in a single note", () => {
     const { notes, refusals } = judge(swept(world, change, {}, objects), change, mastersOf(4));
     assert.deepEqual(refusals, []);
     const lines = notes.filter((note) => /named|looked/.test(note));
@@ -189,7 +187,7 @@ describe("a healthy cluster that loses master-3", () => {
       /^master-3\.example\.com is named by what this change mends: EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\); .*; NodeRemoval \(Node master-3/,
     );
   });
-  it("without a search for leftovers, or when nobody leaves, nothing is told", () => {
+  it("nothing is reported if no search was run, or if no host leaves", () => {
     assert.deepEqual(leftoverFindings(world, change), []);
     const adopted = removalPlanOf(4, []);
     const quiet = judge(swept(adopted.world, adopted.change), adopted.change, mastersOf(4));
@@ -198,7 +196,7 @@ describe("a healthy cluster that loses master-3", () => {
       [],
     );
   });
-  it("a retired host that is visited no more is not looked for", () => {
+  it("a retired host that is no longer contacted is not searched for", () => {
     const wanted = withLeaving(change, { ...leavingHosts(change), ...asMasters({ "old.example.com": "10.0.0.9" }) });
     assert.deepEqual(
       leavingPatterns(world, wanted).map(({ name }) => name),
@@ -207,9 +205,9 @@ describe("a healthy cluster that loses master-3", () => {
   });
 });
 
-describe("a line that no edit takes out is left", () => {
+describe("a reference that no edit removes is left to the administrator", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  it("in a file that a resource edits: that line, and only that", () => {
+  it("only the unedited line is left in a file that a resource edits", () => {
     const state = withFile(world, m1, "masterConfig", (text) => `${text}masterPublicURL: https://${m3}:8443\n`);
     const found = leftoverFindings(swept(state, change), change).filter(
       ({ on, what }) => on === m1 && what.endsWith("config.yaml"),
@@ -223,15 +221,15 @@ describe("a line that no edit takes out is left", () => {
       /^MasterConfig changes etcdClientInfo.urls, .* https:\/\/lb-0\.example\.com:8443\), then `master-restart api`/,
     );
   });
-  it("a line from which only a part is taken", () => {
-    // the proxy's own setting holds the name in a form that NO_PROXY is not edited for
+  it("a line is left if the edit removes only one of its references", () => {
+    // The edit of NO_PROXY does not recognize the address inside a URL.
     const state = withFile(world, m1, "masterEnv", (text) => swap(text, `${m3},`, `${m3},http://192.168.55.21:1,`));
     const found = leftoverFindings(swept(state, change), change).filter(
       ({ on, what }) => on === m1 && what.endsWith("master.env"),
     );
     assert.deepEqual(found.map(findingsBrief), ["master-1 /etc/origin/master/master.env:3 → left"]);
   });
-  it("the same address twice, of which one goes", () => {
+  it("a second occurrence of the address is left if only the server line is removed", () => {
     const found = leftoverFindings(
       swept(
         withMasterConfig(world, lb0, (text) =>
@@ -246,20 +244,20 @@ describe("a line that no edit takes out is left", () => {
       "lb-0 /etc/haproxy/haproxy.cfg:14 → left",
     ]);
   });
-  it("a file of haproxy's folder that it does not read", () => {
+  it("a file in haproxy's directory is left if haproxy does not read it", () => {
     const found = leftoverFindings(
       swept(world, change, { [lb0]: [{ leaving: m3, path: "/etc/haproxy/old.cfg", lines: [3] }] }),
       change,
     );
     assert.match(leftOf(found, "/etc/haproxy/old.cfg"), /^LoadBalancerPool takes out server lines/);
   });
-  it("a resource that cannot plan mends nothing", () => {
+  it("references are left if their resource cannot compute its plan", () => {
     const state = swept(world, change);
     const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change);
     assert.ok(!found.some(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === "MasterConfig"));
     assert.match(leftOf(found, "/etc/origin/master/master.env"), /^MasterConfig changes/);
   });
-  it("objects of the cluster that only an administrator can mend", () => {
+  it("cluster objects are left if only an administrator can fix them", () => {
     const found = leftoverFindings(
       swept(world, change, {}, [
         object("DaemonSet", "kube-service-catalog", "apiserver", "args"),
@@ -278,7 +276,7 @@ describe("a line that no edit takes out is left", () => {
     );
     assert.match(leftOf(found, "Endpoints kube-system/etcd (addresses)"), /`oc edit endpoints etcd -n kube-system`$/);
   });
-  it("where people log in, and what watches etcd: with the commands", () => {
+  it("login and etcd monitoring settings are left, with the commands to fix them", () => {
     const found = leftoverFindings(
       swept(world, change, {}, [
         object("ConfigMap", "openshift-web-console", "webconsole-config", "webconsole-config.yaml"),
@@ -313,7 +311,7 @@ describe("a line that no edit takes out is left", () => {
     ];
     for (const [what, advice] of table) assert.match(leftOf(found, what), advice);
   });
-  it("what the chain mended is gone from the plans: what still names it then is left", () => {
+  it("references that remain after all resources have run are left", () => {
     const three = removalPlanOf(3, []).world;
     const state = swept(
       { ...three, hosts: { ...three.hosts, [m3]: removalPlanOf(4, [3]).world.hosts[m3] ?? assert.fail() } },
@@ -334,7 +332,7 @@ describe("a line that no edit takes out is left", () => {
   });
 });
 
-describe("advice", () => {
+describe("the advice for each file", () => {
   const api = { url: "https://lb:8443", gap: "" };
   const advice = (path: string) => adviceFor({ path, leaving: m3, api, unit: "origin-node" });
   const table: [string, RegExp][] = [
@@ -363,12 +361,12 @@ describe("advice", () => {
     ["/etc/cron.d/x", /job/],
   ];
   for (const [path, wanted] of table) it(path, () => assert.match(advice(path), wanted));
-  it("every place has one of its own", () => {
+  it("every searched path has specific advice", () => {
     for (const glob of knownGlobs) assert.notEqual(advice(glob.replaceAll("*", "x")), "change that line by hand", glob);
   });
 });
 
-describe("telling", () => {
+describe("formatting the findings", () => {
   const left = (on: string, what: string, ...lines: number[]): Finding => ({
     leaving: m3,
     on,
@@ -377,7 +375,7 @@ describe("telling", () => {
     outcome: { left: "mend it" },
   });
   const words = (some: Finding[]) => findingsInWords(some, (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""));
-  it("one place on several hosts is one sentence", () =>
+  it("the same file and line on several hosts become one sentence", () =>
     assert.deepEqual(
       words([
         left(m0, "/etc/hosts", 7),
@@ -387,7 +385,7 @@ describe("telling", () => {
       ]),
       [`/etc/hosts:7 on ${m0}, ${m1}: mend it`, `/etc/hosts:8 on ${m2}: mend it`, "Node x: mend it"],
     ));
-  it("many hosts, lines and places are counted", () => {
+  it("long lists of hosts, lines and files are shortened to a count", () => {
     const many = Array.from({ length: 200 }, (_, n) => left(`h${n}`, "/etc/hosts", 1, 2, 3, 4, 5, 6, 7));
     assert.deepEqual(words(many), [
       "/etc/hosts:1, 2, 3, 4, 5 and 2 more on h0, h1, h2, h3, h4, h5 and 194 more: mend it",
@@ -395,7 +393,7 @@ describe("telling", () => {
     const places = Array.from({ length: 30 }, (_, n) => left(m0, `/etc/cron.d/${n}`, 1));
     assert.deepEqual([words(places).length, words(places).at(-1)], [21, "10 more places"]);
   });
-  it("hosts that could not be looked at are named, and so is what was not told", () => {
+  it("hosts that could not be searched and incomplete searches are reported", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const state: World = {
       ...world,
@@ -426,9 +424,9 @@ describe("telling", () => {
   });
 });
 
-describe("the report's plan", () => {
+describe("the plan of the report", () => {
   const { world, change } = removalPlanOf(5, [2, 3]);
-  it("one step for each host that leaves, with what names that one", () => {
+  it("has one step for each leaving host, with the references to that host", () => {
     const more = { [m0]: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] };
     const steps = planReport(withBalancer(swept(world, change, more), lb0, {}), change);
     assert.deepEqual(
@@ -443,10 +441,10 @@ describe("the report's plan", () => {
       assert.equal("gone" in step && step.gone, undefined);
     }
   });
-  it("one that is gone is not looked at", () => {
+  it("does not check a host that is gone", () => {
     const [step] = planReport(unreachable(world, m2), change);
     assert.match(step?.title ?? "", /what must be assumed to be on it/);
     assert.ok(step?.do === "report" && step.gone?.includes("Timed out"));
   });
-  it("nobody leaves: nothing", () => assert.deepEqual(planReport(world, removalPlanOf(5, []).change), []));
+  it("is empty if no host leaves", () => assert.deepEqual(planReport(world, removalPlanOf(5, []).change), []));
 });

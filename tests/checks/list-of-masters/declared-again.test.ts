@@ -1,4 +1,4 @@
-/** The line of a retired master is put back with another address: one reason, whatever the host shows. */
+/** Declaring a retired master again at another address gives exactly one refusal, whatever state the host is in. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
@@ -21,7 +21,7 @@ import {
 const m3 = master(3);
 const change = changeWithout(4, []);
 const four = healthyWorld(4);
-/** Three masters that work, and one that etcd has no more. */
+/** Three working masters, and a fourth whose etcd member has been removed. */
 const withoutFourthMember = withEtcd(four, ({ members }) => ({
   members: members.filter(({ id }) => id !== memberIdOf(3)),
 }));
@@ -46,18 +46,18 @@ const worlds: [string, World][] = [
   ["it is off", unreachable(withoutFourthMember, m3)],
 ];
 
-describe("the line of a retired master is put back with another address", () => {
+describe("a retired master is declared again with another address", () => {
   for (const [what, world] of worlds)
     it(what, () =>
       assert.deepEqual(judged(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
         `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
       ]),
     );
-  it("an earlier release retired it, and kept no time", () =>
+  it("is refused without a date if an earlier release retired it", () =>
     assert.match(
       judged(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
       /^master-3\S+ was retired earlier at 192\.168\.55\.99, /,
     ));
-  it("it was set up anew, and is a member of etcd: it is taken as a new one", () =>
+  it("is accepted as a new master if it was reinstalled and is an etcd member", () =>
     assert.deepEqual(judged(four, {}), []));
 });

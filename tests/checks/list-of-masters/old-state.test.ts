@@ -1,4 +1,4 @@
-/** A state that is older than the retirement of master-3: it lists four, of which three are declared. */
+/** Tests a state from before master-3 was retired. The state lists four masters, but only three are declared. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planStaticPods } from "../../../providers/actions/static-pods/plan.ts";
@@ -20,7 +20,7 @@ const m3 = master(3);
 const four = mastersOf(4);
 const change = changeWithout(4, [3]);
 const host = healthyWorld(4).hosts[m3] ?? assert.fail();
-/** Nothing names it any more; what is on the host itself is off, and it answers. */
+/** Nothing refers to master-3 any more. The host is reachable, and its services are stopped. */
 const retiredWorld: World = {
   ...healthyWorld(3),
   hosts: {
@@ -38,15 +38,15 @@ const retiredWorld: World = {
 };
 const namedWorld: World = { ...retiredWorld, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) };
 
-describe("it was retired since", () => {
-  it("and answers: nothing is refused, and nothing is left to do", () => {
+describe("a master that was retired after the state was written", () => {
+  it("causes no refusal and no step if it is reachable", () => {
     assert.deepEqual(judge(retiredWorld, change, four).refusals, []);
     assert.deepEqual(
       [...clusterPlans(change), planControllers, planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
       [],
     );
   });
-  it("and does not answer: told, for nothing names it", () => {
+  it("only gets a note if it is unreachable and nothing refers to it", () => {
     const { refusals, passing, notes } = judge(unreachable(retiredWorld, m3), change, four);
     assert.deepEqual([refusals, passing], [[], []]);
     assert.ok(
@@ -56,7 +56,7 @@ describe("it was retired since", () => {
       notes.join("\n"),
     );
   });
-  it("but something still names it, and it does not answer: refused until that is acknowledged", () => {
+  it("is refused until host-gone is acknowledged if it is unreachable and still referred to", () => {
     const { refusals } = judge(unreachable(namedWorld, m3), change, four);
     assert.match(
       refusals.join(),
@@ -66,7 +66,7 @@ describe("it was retired since", () => {
     const acknowledged = changeWithout(4, [3], [`host-gone:${m3}`]);
     assert.deepEqual(judge(unreachable(namedWorld, m3), acknowledged, four).refusals, []);
   });
-  it("and the configuration is as old, and declares it: refused, with what to do", () => {
+  it("is refused with advice if an equally old configuration still declares it", () => {
     const { refusals } = judge(retiredWorld, changeWithout(4, []), four);
     assert.ok(
       refusals.includes(

@@ -27,7 +27,7 @@ const same = changeWithout(4, []);
 const memory = (was: RememberedHosts, acknowledged: readonly string[] = []): LastUp => ({ known: was, acknowledged });
 const known = identitiesToKeep(world, same, memory({}));
 const other = "0123456789abcdef0123456789abcdef";
-/** As the cluster of these tests has them all. */
+/** The creation time of every Node in the test cluster. */
 const node = "1698832800";
 const machineOf = (state: World, n: number): string => {
   const facts = state.hosts[master(n)];
@@ -44,13 +44,13 @@ const withRisks = (change: Change, ...risks: readonly string[]): Change =>
 const refusals = (state: World, asked: Change, was: RememberedHosts = known) =>
   judge(state, asked, mastersOf(4), was).refusals;
 
-describe("what is remembered", () => {
-  it("machine ids of masters and load balancers, members and Nodes of masters", () => {
+describe("the stored identities", () => {
+  it("have the machine ids of masters and load balancers, and the members and Nodes of masters", () => {
     assert.deepEqual(known[master(1)], { machine: machineOf(world, 1), member: memberIdOf(1), node });
     assert.match(known[lb0]?.machine ?? "", /^[0-9a-f]{32}$/);
     assert.deepEqual(Object.keys(known).length, 6);
   });
-  it("one that cannot be asked keeps what it was, and so does one that left", () => {
+  it("are kept for unreachable and retired hosts", () => {
     const state = unreachable(world, master(2));
     assert.deepEqual(identitiesToKeep(state, same, memory(known))[master(2)], known[master(2)]);
     assert.deepEqual(
@@ -58,7 +58,7 @@ describe("what is remembered", () => {
       known[master(3)],
     );
   });
-  it("another one is not taken over, until it is acknowledged", () => {
+  it("are not replaced by a new machine id until that is acknowledged", () => {
     assert.deepEqual(identitiesToKeep(reinstalled(1), same, memory(known)), known);
     const risk = withRisks(same, `machine-changed:${master(1)}`);
     assert.deepEqual(identitiesToKeep(reinstalled(1), risk, memory(known))[master(1)], {
@@ -67,14 +67,14 @@ describe("what is remembered", () => {
       node,
     });
   });
-  it("a text that is no id is never taken up", () => {
+  it("never include an invalid machine id", () => {
     const state = withMaster(world, master(1), ({ identity }) => ({
       identity: { ...identity, machineId: "cat: /etc/machine-id: No such file" },
     }));
     assert.deepEqual(currentIdentities(state, same)[master(1)], { member: memberIdOf(1), node });
     assert.deepEqual(refusals(state, change), []);
   });
-  it("the resource keeps it in the ledger, and judges by it", () => {
+  it("are kept in the ledger, and Preflight compares the hosts with them", () => {
     const ledger = preflight.recordObserved(world, same, noDecision);
     assert.deepEqual(fieldOf(ledger, "identity"), known);
     assert.equal(
@@ -94,7 +94,7 @@ describe("a load balancer that is no longer declared", () => {
   };
   const balancers = others(world.balancers);
   const state = { ...world, balancers };
-  it("is refused for a removal: its pools would keep the host", () => {
+  it("is refused if a master leaves, because its pools would keep that master", () => {
     const found = refusals(state, without(change));
     assert.equal(found.length, 1, found.join("\n"));
     assert.match(
@@ -102,7 +102,7 @@ describe("a load balancer that is no longer declared", () => {
       /^the load balancer lb-0\.example\.com is no longer declared, so its pools would keep master-3/,
     );
   });
-  it("and forgotten once that is acknowledged, or told as it is", () => {
+  it("is forgotten once that is acknowledged, and is accepted if no host leaves or it was only renamed", () => {
     const accepting = without(withRisks(change, `balancer-forgotten:${lb0}`));
     assert.deepEqual(refusals(state, accepting), []);
     assert.ok(!(lb0 in identitiesToKeep(state, accepting, memory(known))));
@@ -112,7 +112,7 @@ describe("a load balancer that is no longer declared", () => {
   });
 });
 
-describe("a wrong host at a known address", () => {
+describe("a different host at a known address", () => {
   for (const [what, asked] of [
     ["nobody leaves", same],
     ["a removal", change],
@@ -122,7 +122,7 @@ describe("a wrong host at a known address", () => {
         `master-1.example.com (192.168.55.12) is another machine than at the last \`pulumi up\`: its machine id is ${other}, and was ${machineOf(world, 1)}. ` +
           "If that address is wrong, correct it; if the host was installed anew, acknowledge `machine-changed:master-1.example.com` until the next `pulumi up` is through",
       ]));
-  it("the one that leaves, and a load balancer, too", () => {
+  it("another machine is also refused for the leaving master and for a load balancer", () => {
     assert.match(
       refusals(reinstalled(3), change).join(),
       /^master-3\.example\.com \(192\.168\.55\.21\) is another machine/,
@@ -133,35 +133,35 @@ describe("a wrong host at a known address", () => {
       /^lb-0\.example\.com is another machine .*`machine-changed:lb-0\.example\.com`/,
     );
   });
-  it("acknowledged by its own name, and no other's", () => {
+  it("another machine is accepted only by `machine-changed` with that host's name", () => {
     assert.deepEqual(refusals(reinstalled(1), withRisks(same, `machine-changed:${master(1)}`)), []);
     assert.equal(refusals(reinstalled(1), withRisks(same, `machine-changed:${master(2)}`)).length, 1);
     assert.equal(refusals(reinstalled(1), withRisks(same, `member-changed:${master(1)}`)).length, 1);
   });
 
-  it("another member is refused for a removal, each on its own", () =>
+  it("another etcd member is refused if a master leaves", () =>
     assert.deepEqual(refusals(replaced(1), change), [
       `the etcd member of master-1.example.com (192.168.55.12) is another than at the last \`pulumi up\`: its id is 1122334455667788, and was ${memberIdOf(1)}. ` +
         "If nobody replaced it, find out who did; if it was replaced on purpose, acknowledge `member-changed:master-1.example.com` until the next `pulumi up` is through",
     ]));
-  it("and told when nobody leaves, as often as it is so", () => {
+  it("another etcd member gets a note in every run in which no host leaves", () => {
     const { refusals: none, notes } = judge(replaced(1), same, mastersOf(4), known);
     assert.deepEqual(none, []);
     assert.ok(notes.some((note) => /^the etcd member of master-1\.example\.com .* is another/.test(note)));
     assert.deepEqual(identitiesToKeep(replaced(1), same, memory(known)), known);
   });
-  it("acknowledged, it is taken up", () => {
+  it("another etcd member is stored once it is acknowledged", () => {
     const risk = withRisks(change, `member-changed:${master(1)}`);
     assert.deepEqual(refusals(replaced(1), risk), []);
     assert.equal(identitiesToKeep(replaced(1), risk, memory(known))[master(1)]?.member, "1122334455667788");
   });
-  it("the ids that all of etcd has anew are all told", () => {
+  it("every member is reported if all member ids have changed", () => {
     const state = withEtcd(world, ({ members }) => ({
       members: members.map((member) => ({ ...member, id: `a${member.id.slice(1)}` })),
     }));
     assert.equal(checkChangedHosts(state, same, memory(known)).notes.length, Object.entries(mastersOf(4)).length);
   });
-  it("a member that is gone is none that changed: the one that leaves was removed", () => {
+  it("the removed member of the leaving master does not count as changed", () => {
     const state = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
     assert.deepEqual(checkChangedHosts(state, change, memory(known)), {
       refusals: [],
@@ -170,7 +170,7 @@ describe("a wrong host at a known address", () => {
       left: [],
     });
   });
-  it("an acknowledged risk that is met no more is told", () => {
+  it("an acknowledgement that is no longer needed is reported", () => {
     const risk = withRisks(same, `machine-changed:${master(1)}`);
     assert.deepEqual(checkChangedHosts(world, risk, memory(known)).notes, [
       "`machine-changed:master-1.example.com` is acknowledged and needed no more: take it out of acknowledge",
@@ -179,12 +179,12 @@ describe("a wrong host at a known address", () => {
   });
 });
 
-describe("an acknowledgement of the last `up`", () => {
+describe("an acknowledgement left from the last `up`", () => {
   const [risk, olds] = [`machine-changed:${master(1)}`, memory(known, [`machine-changed:${master(1)}`])];
   const messageFrom = (state: World, ...risks: readonly string[]) =>
     inTexts(checkChangedHosts(state, withRisks(same, ...risks), olds)).refusals;
 
-  it("accepts nothing new: told, with what accepts this one alone", () => {
+  it("does not accept another new machine, and the refusal offers one with that machine's id", () => {
     const [refusal = "", ...more] = messageFrom(reinstalled(1), risk);
     assert.deepEqual(more, []);
     assert.ok(
@@ -195,27 +195,27 @@ describe("an acknowledgement of the last `up`", () => {
     );
     assert.deepEqual(identitiesToKeep(reinstalled(1), withRisks(same, risk), olds)[master(1)], known[master(1)]);
   });
-  it("with an id accepts that one, however often", () => {
+  it("keeps accepting a machine if it includes that machine's id", () => {
     const accepting = withRisks(same, risk, `${risk}:01234567`);
     assert.deepEqual(messageFrom(reinstalled(1), risk, `${risk}:01234567`), []);
     assert.equal(identitiesToKeep(reinstalled(1), accepting, olds)[master(1)]?.machine, other);
     assert.equal(messageFrom(reinstalled(1), `${risk}:76543210`).length, 1);
   });
-  it("of one that leaves accepts nothing at all", () => {
+  it("has no effect for a leaving master", () => {
     const asked = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
     assert.match(
       inTexts(checkChangedHosts(reinstalled(3), asked, memory(known))).refusals.join(),
       /^master-3\S+ \(192\.168\.55\.21\) is another machine .* The replacement is not retired instead of the old master\. Put `master-3\S+: \{ address: 192\.168\.55\.21 \}` back .* with `machine-changed:master-3\.example\.com` acknowledged; if it is to go, delete the line again then$/,
     );
   });
-  it("of a master that is declared anew is not asked for: what is remembered is of one that left", () => {
+  it("is not needed for a master that is declared again, because the stored identity is the retired one's", () => {
     const before = mastersOf(3);
     assert.deepEqual(checkChangedHosts(reinstalled(3), same, { ...memory(known), before }).refusals, []);
     assert.equal(identitiesToKeep(reinstalled(3), same, { ...memory(known), before })[m3]?.machine, other);
   });
 });
 
-it("a risk of the removal of a master that stays is told: it would be accepted unasked when that leaves", () => {
+it("a removal risk that is acknowledged for a remaining master is reported, because it would apply silently later", () => {
   const risks = [`host-gone:${master(1)}`, `host-gone:${m3}`, "even-members"];
   const { notes } = judge(world, changeWithout(4, [3], risks), mastersOf(4), known);
   assert.deepEqual(

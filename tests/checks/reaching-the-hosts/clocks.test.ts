@@ -8,8 +8,8 @@ import { isReachable } from "../../../providers/formats/facts.ts";
 import { inTexts, preflightTexts as judge } from "../../support/preflight.ts";
 import { changeWithout, master, mastersOf, removalPlanOf, withMaster } from "../../support/world.ts";
 
-describe("aheadOf", () => {
-  it("holds the true difference, however long the question took and whenever the host looked", () =>
+describe("the measured clock difference", () => {
+  it("includes the true difference, however long the query took and whenever the host read its clock", () =>
     fc.assert(
       fc.property(
         fc.integer({ min: -100_000, max: 100_000 }),
@@ -23,8 +23,8 @@ describe("aheadOf", () => {
         },
       ),
     ));
-  it("what the host could not say is not known", () => assert.equal(clockDifference(0, 1, 2), undefined));
-  it("a clock of this machine that was set back meanwhile tells nothing", () =>
+  it("is unknown if the host reported no time", () => assert.equal(clockDifference(0, 1, 2), undefined));
+  it("is unknown if this machine's clock was set back during the query", () =>
     assert.equal(clockDifference(1_800_000_000, 2000, 1000), undefined));
 });
 
@@ -39,33 +39,33 @@ function set(state: World, hosts: Readonly<Record<number, number | ClockDifferen
 const refused = (hosts: Parameters<typeof set>[1]) =>
   inTexts(checkClocks(set(world, hosts), change, undefined)).refusals ?? [];
 
-describe("clocks of masters", () => {
-  it("ten minutes ahead of this machine's: a removal is refused, and says so once", () => {
+describe("the masters' clocks", () => {
+  it("a removal is refused once if a clock is ten minutes ahead of this machine's", () => {
     const found = judge(set(world, { 0: 0, 1: 600, 2: 1, 3: 0 }), change, mastersOf(4));
     assert.deepEqual(found.refusals, [
       "the clock of master-1.example.com is 10 minutes ahead of this machine's; set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it",
     ]);
   });
-  it("ten minutes behind, of the one that leaves", () =>
+  it("a removal is refused if the leaving master's clock is ten minutes behind", () =>
     assert.match(refused({ 0: 0, 3: -600 }).join(), /^the clock of master-3\.example\.com is 10 minutes behind this/));
-  it("all of them: each is told, for it may be this machine's", () =>
+  it("every master is reported if all differ, because this machine's clock may be the wrong one", () =>
     assert.equal(refused({ 0: 600, 1: 600, 2: 600, 3: 600 }).length, 4));
-  it("apart from each other, and none from this machine's", () =>
+  it("a removal is refused if two masters differ from each other, although each is close to this machine", () =>
     assert.match(
       refused({ 0: -40, 1: 40, 2: 0 }).join(),
       /^the clock of master-1\.example\.com is 80 s ahead of that of master-0\.example\.com;/,
     ));
-  it("nobody leaves: a note", () => {
+  it("a wrong clock is only a note if no host leaves", () => {
     const found = checkClocks(set(world, { 1: 600 }), noRemoval, undefined);
     assert.deepEqual(found, { notes: ["the clock of master-1.example.com is 10 minutes ahead of this machine's"] });
   });
   for (const by of [0, 1, mostClockDifference - 1, 1 - mostClockDifference])
-    it(`${by} s: nothing`, () => assert.deepEqual(refused({ 0: by }), []));
-  it("what a slow answer leaves uncertain counts in its favour", () => {
+    it(`a difference of ${by} s is accepted`, () => assert.deepEqual(refused({ 0: by }), []));
+  it("a difference that a slow response may explain is accepted", () => {
     assert.deepEqual(refused({ 0: { least: 10, most: 600 }, 1: { least: -600, most: 5 } }), []);
     assert.equal(refused({ 0: { least: 61, most: 600 } }).length, 1);
   });
-  it("clocks that nobody compared", () => {
+  it("clocks that were not measured are accepted", () => {
     assert.deepEqual(refused({}), []);
     const facts = world.hosts[master(0)];
     assert.ok(isReachable(facts) && facts.identity.ahead === undefined);

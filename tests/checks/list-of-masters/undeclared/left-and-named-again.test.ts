@@ -1,7 +1,4 @@
-/**
- * Masters that left, and that the cluster names again: told with the remedy, or refused where etcd has them; never
- * touched.
- */
+/** A retired master that reappears gets a note with advice, or a refusal if it is an etcd member. It is never touched. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withRetired } from "../../../../providers/engine/model/change-edits.ts";
@@ -29,10 +26,11 @@ const judgedAgain = (world: World, asked = change) => {
 const whole = healthyWorld(3);
 const { cluster: ofFour } = healthyWorld(4);
 
-describe("a master that left, and is named again", () => {
-  it("nowhere: no word", () => assert.deepEqual(judgedAgain(whole), { refusals: [], notes: [] }));
+describe("a retired master", () => {
+  it("is not mentioned if nothing refers to it", () =>
+    assert.deepEqual(judgedAgain(whole), { refusals: [], notes: [] }));
 
-  it("in a text: where, and what to do", () =>
+  it("gets a note with the location and advice if the inventory lists it again", () =>
     assert.deepEqual(judgedAgain({ ...whole, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) }), {
       refusals: [],
       notes: [
@@ -40,7 +38,7 @@ describe("a master that left, and is named again", () => {
       ],
     }));
 
-  it("by the cluster, since the old machine was switched on: what ends it", () => {
+  it("gets a note on how to stop it if its old machine was started and has registered again", () => {
     const { refusals, notes } = judgedAgain({ ...whole, cluster: ofFour });
     assert.deepEqual(refusals, []);
     assert.match(
@@ -49,7 +47,7 @@ describe("a master that left, and is named again", () => {
     );
   });
 
-  it("as a node that is no master: no word", () => {
+  it("is not mentioned if it is now an ordinary node", () => {
     const again = withCluster({ ...whole, cluster: ofFour }, ({ nodes, endpoints }) => ({
       nodes: nodes.map((node) => (node.name === m3 ? { ...node, master: false } : node)),
       endpoints: { ...endpoints, addresses: endpoints.addresses.slice(0, 3) },
@@ -70,11 +68,11 @@ describe("a master that left, and is named again", () => {
       },
     ],
   }));
-  it("by etcd: refused once, with the line that declares it", () =>
+  it("is refused once, with the line to declare it, if it is an etcd member again", () =>
     assert.deepEqual(judgedAgain(member).refusals, [
       `${m3} (192.168.55.21) left, and is a master of the cluster again, in etcd (member ${memberIdOf(5)}): declare it, as \`${m3}: { address: 192.168.55.21 }\` below openshift-masters:masters`,
     ]));
-  it("by etcd, and the state knows of nobody who left: a member that nobody declares", () =>
+  it("is refused as an undeclared etcd member if the state has no record of its retirement", () =>
     assert.match(
       judgedAgain(member, changeWithout(3, [])).refusals.join(),
       /^etcd has a member that is not declared: c9d21f3e5a7b6c80/,

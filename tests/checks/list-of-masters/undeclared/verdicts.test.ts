@@ -1,7 +1,4 @@
-/**
- * Adoption without a state, with a master that nobody declares: whole, half retired in every way there is, or something
- * else altogether.
- */
+/** Tests a first run that finds an undeclared host: a working master, a half-retired master, or not a master at all. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
@@ -42,16 +39,14 @@ const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const config = "/etc/haproxy/haproxy.cfg";
 
 const [pool0, pool1] = ["LoadBalancerPool lb-0", "LoadBalancerPool lb-1"];
-/** The last master holds no certificate authority. */
+/** CertificateAuthority is left out, because the last master holds no CA. */
 const plannersByPart = Object.fromEntries(chainPlanners.filter(([name]) => name !== "CertificateAuthority"));
 const chainParts = Object.keys(plannersByPart);
 const retirement = changeWithout(4, [3]);
-/** Three are declared, and there is no state. */
+/** The change of a first run with three declared masters. */
 const adoption = (acknowledge: readonly string[] = []): Change => changeWithout(3, [], acknowledge);
 
-/**
- * What a host shows once the steps of a planner are done; what a load balancer's edit replaces is kept beside the file.
- */
+/** Applies a planner's steps to the world until its plan is empty. */
 function carriedOut(world: World, plan: Planner, change: Change): World {
   let state = world;
   for (let rounds = 0; rounds < 20; rounds += 1) {
@@ -62,7 +57,7 @@ function carriedOut(world: World, plan: Planner, change: Change): World {
   return assert.fail("it never ends");
 }
 
-/** Its inventory tells addresses: else, out of order, nothing may be left that joins a name and an address. */
+/** This inventory has master-3's address. If steps run out of order, nothing else may link its name to its address. */
 const worldOfWords: World = {
   ...healthyWorld(4, [m3]),
   inventory: inventoryOfFile(
@@ -71,7 +66,7 @@ const worldOfWords: World = {
   ),
 };
 
-/** The four masters after these parts of the retirement of the last one, and nothing else. */
+/** Returns the four-master world after only the given parts of master-3's retirement. */
 function after4(
   done: readonly string[],
   from = healthyWorld(4, [m3]),
@@ -95,19 +90,19 @@ function after4(
   return { world, kept };
 }
 
-/** As an adoption sees it: the undeclared host among `undeclared`, not among the masters. */
+/** Returns the world as a first run sees it, with master-3 under `undeclared` instead of `hosts`. */
 function seenBy({ world, kept }: ReturnType<typeof after4>): World {
   const { [m3]: host, ...masters } = world.hosts;
   return { ...world, hosts: masters, undeclared: { hosts: host === undefined ? {} : { [m3]: host }, kept } };
 }
-/** As it is seen once the host is known to leave. */
+/** Returns the world as it is collected once the undeclared host is known to be leaving. */
 const leaving = (world: World): World => ({
   ...world,
   hosts: { ...world.hosts, ...(world.undeclared?.hosts ?? {}) },
 });
 const adopted = (done: readonly string[], from?: World): World => seenBy(after4(done, from));
 
-/** The first `up`: whoever leaves by it, and the whole chain for them. */
+/** Simulates the first `up`: finds the half-retired hosts, and applies all planners to them. */
 function runUp(world: World, change: Change): { world: World; change: Change; refusals: readonly string[] } {
   const found = halfRetiredHosts(world, change);
   const asked = withLeaving(change, asMasters(found));
@@ -121,7 +116,7 @@ function runUp(world: World, change: Change): { world: World; change: Change; re
   };
 }
 
-/** The cluster's facts without those that depend on time, kept copies, and the pods of a deleted Node. */
+/** Returns the facts to compare. Time-dependent values, backup copies and the pods of a deleted Node are left out. */
 const shown = ({ hosts, balancers, nodes, inventory, cluster }: World) =>
   JSON.parse(
     JSON.stringify({ hosts, balancers, nodes, inventory, cluster }, (key, value: unknown) =>
@@ -140,25 +135,25 @@ const only = (world: World, change = adoption()) => {
   return all[0] ?? assert.fail();
 };
 
-describe("every set of places that it is gone from", () => {
+describe("every combination of completed retirement steps", () => {
   const sets = Array.from({ length: 2 ** chainParts.length }, (_, bits) =>
     chainParts.filter((_part, n) => (bits >> n) & 1),
   );
-  /** Where its API is off, so are its controllers, the Node is cordoned, and the kubernetes service is without it. */
+  /** These parts are combined: a stopped API implies stopped controllers, a cordoned Node and a removed endpoint. */
   const goTogether = ["Controllers", "NodeDrain", "StaticPods", "ServiceEndpoints"];
   const grid = sets.filter((done) =>
     [0, goTogether.length].includes(goTogether.filter((part) => done.includes(part)).length),
   );
   const counted = { leaves: 0, refused: 0, told: 0, nothing: 0 };
   for (const size of chainParts.keys())
-    it(`${size} of ${chainParts.length}: it is finished as if nothing had happened, or refused and not touched`, () => {
+    it(`${size} of ${chainParts.length} parts done: the retirement is finished normally, or refused without changes`, () => {
       for (const done of grid.filter(({ length }) => length === size)) {
         const world = adopted(done, worldOfWords);
         const [verdict] = judgeUndeclared(world, adoption());
         counted[verdict?.says ?? "nothing"] += 1;
         const ended = runUp(world, adoption());
         const why = `${done.join()}: ${verdict?.says ?? "nothing"}: ${verdict?.text ?? ""}: ${ended.refusals.join("; ")}`;
-        // nothing ends there any more when its manifest goes
+        // With the node service stopped, static pods keep running after their manifests are removed.
         const runsAlone =
           done.includes("NodeRemoval") && !(done.includes("StaticPods") && done.includes("EtcdMembership"));
         if (verdict?.says === "leaves" && runsAlone) {
@@ -172,13 +167,14 @@ describe("every set of places that it is gone from", () => {
         if (verdict?.says === "refused") assert.deepEqual(ended.refusals, [verdict.text], why);
       }
     });
-  it("all of them: nothing is left, nobody leaves", () => {
+  it("all parts done: nothing is found and no host leaves", () => {
     assert.deepEqual(judgeUndeclared(adopted(chainParts), adoption()), []);
     assert.deepEqual(undeclaredToVisit(adopted(chainParts), adoption()), {});
   });
-  it("most are finished", () => assert.ok(counted.leaves > 160, JSON.stringify(counted)));
+  it("most combinations are finished rather than refused", () =>
+    assert.ok(counted.leaves > 160, JSON.stringify(counted)));
 
-  /** Controllers that are off do not prove that anybody began to retire a master. */
+  /** Stopped controllers alone do not show that a retirement has begun. */
   const isWhole = (n: number): boolean => n <= chainParts.indexOf(pool0);
   for (const n of chainParts.keys())
     it(`a run that was killed before ${chainParts[n] ?? ""}: ${isWhole(n) ? "it is refused" : "it is finished"}`, () => {
@@ -186,7 +182,7 @@ describe("every set of places that it is gone from", () => {
       assert.equal(verdict.says, isWhole(n) ? "refused" : "leaves", verdict.text);
     });
   for (const n of chainParts.keys())
-    it(`the adoption is killed before ${chainParts[n] ?? ""}, over and over: the next one goes on`, () => {
+    it(`a first run that is killed before ${chainParts[n] ?? ""} is finished by the next run`, () => {
       const asked = withLeaving(adoption(), asMasters({ [m3]: masterAddress(3) }));
       let world = after4([pool0]);
       for (const [at, part] of chainParts.entries()) {
@@ -198,8 +194,8 @@ describe("every set of places that it is gone from", () => {
     });
 });
 
-describe("what preview says", () => {
-  it("of one that is half retired: what it is gone from, where it still is, with which address", () => {
+describe("the preview", () => {
+  it("shows the address of a half-retired master, where it is already removed, and where it is still listed", () => {
     const world = adopted(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     assert.deepEqual(undeclaredToVisit(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
@@ -215,7 +211,7 @@ describe("what preview says", () => {
         "It leaves by this change, which does what is left",
     );
   });
-  it("of a whole one: the line to declare it by, and that it is not retired", () => {
+  it("shows how to declare a working master, and says that it is not retired", () => {
     const verdict = only(adopted([]));
     assert.equal(verdict.says, "refused");
     assert.match(
@@ -224,7 +220,7 @@ describe("what preview says", () => {
     );
     assert.deepEqual(runUp(adopted([]), adoption()).refusals, [verdict.text], "said once, not by etcd's members too");
   });
-  it("of one that only etcd has lost: not to declare it, but what begins its retirement; and that it does", () => {
+  it("explains how to start retiring a master that only lacks its etcd member, and that advice works", () => {
     const world = adopted(["EtcdMembership"]);
     const verdict = only(world);
     assert.equal(verdict.says, "refused");
@@ -241,7 +237,7 @@ describe("what preview says", () => {
   });
 });
 
-describe("a master that was forgotten is never retired, whatever its state", () => {
+describe("a master that is undeclared by mistake is never retired", () => {
   const whole = after4([]).world;
   const refused = (world: World, sentence: RegExp, kept: UndeclaredFacts["kept"] = {}) => {
     const verdict = only(seenBy({ world, kept }));
@@ -259,23 +255,24 @@ describe("a master that was forgotten is never retired, whatever its state", () 
       swap(text, `    server      master3 ${masterAddress(3)}:8443 check\n`, ""),
     );
 
-  it("cordoned", () => refused(cordoned, /but its Node is unschedulable, as after maintenance\./));
-  it("disabled at every load balancer", () => {
+  it("if it is cordoned", () => refused(cordoned, /but its Node is unschedulable, as after maintenance\./));
+  it("if it is disabled on every load balancer", () => {
     const disable = (text: string) =>
       swap(text, `${masterAddress(3)}:8443 check`, `${masterAddress(3)}:8443 check disabled`);
     refused(withMasterConfig(withMasterConfig(whole, lb0, disable), lb1, disable), /master3, line 26, disabled/);
   });
-  it("never put into a pool", () => refused(notIn(whole, lb1), /the pool of lb-1\.example\.com does not have it/));
-  it("taken out of all pools by hand", () =>
+  it("if it was never added to a pool", () =>
+    refused(notIn(whole, lb1), /the pool of lb-1\.example\.com does not have it/));
+  it("if it was removed from all pools manually", () =>
     refused(notIn(notIn(whole, lb0), lb1), /pool of lb-0\.example\.com, lb-1/));
-  it("its API put aside", () => refused(off(whole), /but its API's manifest is in disabled\/, as after/));
-  it("cordoned, and its API put aside", () => refused(off(cordoned), /its Node is unschedulable, its API's/));
-  it("without etcd on it", () =>
+  it("if its API is disabled", () => refused(off(whole), /but its API's manifest is in disabled\/, as after/));
+  it("if it is cordoned and its API is disabled", () => refused(off(cordoned), /its Node is unschedulable, its API's/));
+  it("if it has no etcd member", () =>
     refused(
       withEtcd(whole, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) })),
       /but etcd does not have it, as after maintenance/,
     ));
-  it("without etcd on it ever, and its API put aside", () =>
+  it("if it never ran etcd and its API is disabled", () =>
     refused(
       withMaster(
         off(withEtcd(whole, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }))),
@@ -287,12 +284,12 @@ describe("a master that was forgotten is never retired, whatever its state", () 
       ),
       /but etcd does not have it, its API's manifest is in disabled\/, as after/,
     ));
-  it("without a Node", () =>
+  it("if it has no Node", () =>
     refused(
       withCluster(whole, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== m3) })),
       /is not declared and is a master: in etcd/,
     ));
-  describe("out of a pool, and in a copy that is kept beside its file", () => {
+  describe("if it is missing from a pool, but listed in a backup copy of the configuration", () => {
     const section = "backend b\n server master3 192.168.55.21:8443\n";
     const copies: [what: string, text: string, at: number, left: readonly string[] | undefined][] = [
       ["from before it was set up", section, 1_600_000_000, [m3]],
@@ -306,13 +303,13 @@ describe("a master that was forgotten is never retired, whatever its state", () 
         const kept = { [lb0]: [{ ...fileFactsOf("/k", text), at, ...(left && { left }) }] };
         refused(notIn(whole, lb0), /the pool of lb-0\.example\.com does not have it/, kept);
       });
-    it("of the run that retired it: begun", () => {
+    it("but the retirement counts as begun if the copy is from the run that retired it", () => {
       const kept = { [lb0]: [{ ...fileFactsOf("/k", section), at: probedAt, left: ["master-2.example.com", m3] }] };
       assert.equal(only(seenBy({ world: notIn(whole, lb0), kept })).says, "leaves");
     });
   });
 
-  it("what could not be asked is not gone", () => {
+  it("if the cluster, etcd or the inventory cannot be queried", () => {
     const begun = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     for (const world of [
       { ...begun.world, cluster: { unreachable: "refused" } },
@@ -322,25 +319,25 @@ describe("a master that was forgotten is never retired, whatever its state", () 
     ])
       assert.deepEqual(halfRetiredHosts(seenBy({ ...begun, world }), adoption()), {});
   });
-  it("a load balancer that cannot be asked has not lost it", () => {
+  it("if the load balancers are unreachable, which does not count as missing from their pools", () => {
     const world = unreachable(unreachable(off(notIn(notIn(whole, lb0), lb1)), lb0), lb1);
     assert.equal(only(seenBy({ world, kept: {} })).says, "refused");
   });
 });
 
-describe("one that cannot be reached", () => {
+describe("an undeclared master that is unreachable", () => {
   const silent = (done: readonly string[]) => {
     const { world, kept } = after4(done);
     return seenBy({ world: unreachable(world, m3), kept });
   };
-  /** Its kubelet has not told the cluster anything either. */
+  /** The host is unreachable, and its Node is NotReady. */
   const dead = (done: readonly string[]) =>
     withCluster(silent(done), ({ nodes }) => ({
       nodes: nodes.map((node) => (node.name === m3 ? { ...node, ready: false } : node)),
     }));
   const gone = adoption([`host-gone:${m3}`]);
   for (const done of [[], [pool0], ["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
-    it(`gone from ${done.join() || "nothing"}: refused until it is acknowledged, then finished`, () => {
+    it(`with ${done.join() || "nothing"} done, is refused until host-gone is acknowledged, and then retired`, () => {
       const verdict = only(dead(done));
       assert.equal(verdict.says, "refused");
       assert.match(
@@ -352,7 +349,7 @@ describe("one that cannot be reached", () => {
       assert.ok(isReachable(ended.world.cluster));
       assert.ok(!ended.world.cluster.nodes.some(({ name }) => name === m3));
     });
-  it("whose Node is Ready is not gone: refused, whatever is acknowledged", () => {
+  it("is refused while its Node is Ready, even if host-gone is acknowledged", () => {
     const verdict = only(silent([]), gone);
     assert.equal(verdict.says, "refused");
     assert.match(
@@ -361,16 +358,16 @@ describe("one that cannot be reached", () => {
     );
     assert.doesNotMatch(verdict.text, /host-gone/);
   });
-  it("only the inventory has it: it stays, and is told", () => {
+  it("only gets a note if nothing but the inventory lists it", () => {
     const verdict = only(dead(chainParts.slice(0, -1)));
     assert.equal(verdict.says, "told");
     assert.match(verdict.text, /is named in the inventory's \[masters\], \[etcd\].*; it stays as it is$/);
   });
-  it("an acknowledged risk does not make a host that answers one that leaves", () =>
+  it("is not retired by host-gone if it turns out to be reachable", () =>
     assert.equal(only(adopted([]), gone).says, "refused"));
 });
 
-describe("what is no half retired master", () => {
+describe("hosts that are not half-retired masters", () => {
   const three = healthyWorld(3);
   const withText = (edit: (text: string) => string): World => ({
     ...three,
@@ -383,13 +380,13 @@ describe("what is no half retired master", () => {
         { id: "abc", name, peerURLs: [`https://${at}:2380`], clientURLs: [], started: true, learner: false },
       ],
     }));
-  it("a healthy cluster: nobody", () => assert.deepEqual(judgeUndeclared(three, adoption()), []));
-  it("etcd on a host of its own: refused as a member that nobody declares", () => {
+  it("nothing is found in a healthy cluster", () => assert.deepEqual(judgeUndeclared(three, adoption()), []));
+  it("a dedicated etcd host is refused as an undeclared member", () => {
     const world = members("etcd-9.example.com", "192.168.55.99");
     assert.deepEqual(judgeUndeclared(world, adoption()), []);
     assert.match(runUp(world, adoption()).refusals.join(), /^etcd has a member that is not declared: abc \(etcd-9/);
   });
-  it("a text that only files have is told, and stays", () => {
+  it("a host that only appears in a file gets a note, and is not removed", () => {
     const world = withFile(three, master(0), "etcdConf", (text) =>
       swap(text, "ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=old=https://192.168.55.99:2380,"),
     );
@@ -399,7 +396,7 @@ describe("what is no half retired master", () => {
     );
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
-  it("a host that is being added", () => {
+  it("a host that is being added is refused once it has a Node", () => {
     const added = withText((text) => `${text}\n[new_masters]\n${m3} openshift_ip=${masterAddress(3)}\n`);
     assert.deepEqual(judgeUndeclared(added, adoption()), []);
     const world = withCluster(added, ({ nodes }) => ({
@@ -413,7 +410,7 @@ describe("what is no half retired master", () => {
     assert.equal(verdict.says, "refused");
     assert.match(verdict.text, /is being added, as the inventory's \[new_masters\] says/);
   });
-  it("an application node that was a master once", () => {
+  it("an application node that was once a master only gets a note", () => {
     const world = withCluster(
       withText((text) => swap(text, "[masters]\n", `[masters]\n${m3}\n`)),
       ({ nodes }) => ({
@@ -423,14 +420,14 @@ describe("what is no half retired master", () => {
     assert.equal(only(world).says, "told");
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
-  it("a pool that leads to a host which is declared as something else", () => {
+  it("a pool server that is declared in another role is ignored", () => {
     const line = "    server      spare 192.168.55.31:8443 check\n";
     const world = withMasterConfig(three, lb0, (text) => `${text}${line}`);
     assert.deepEqual(judgeUndeclared(world, adoption()), []);
   });
 });
 
-describe("who it is", () => {
+describe("identifying an undeclared master", () => {
   const begun = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
   const refused = (world: World, sentence: RegExp) => {
     const verdict = judgeUndeclared(seenBy({ ...begun, world }), adoption()).find(({ says }) => says === "refused");
@@ -448,12 +445,12 @@ describe("who it is", () => {
     inventory: inventoryOfFile("/srv/stack/hosts", edit(inventoryText(4))),
   });
 
-  it("two addresses of one name", () =>
+  it("one name with two addresses is refused", () =>
     refused(
       withText((text) => swap(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9\n`)),
       /one name has several addresses \(192\.168\.55\.21 in the Nodes; 10\.9\.9\.9 in the inventory's \[masters\], \[etcd\]\)/,
     ));
-  it("openshift_ip is the cluster's own", () =>
+  it("openshift_ip takes precedence over ansible_host", () =>
     assert.deepEqual(
       halfRetiredHosts(
         seenBy({
@@ -466,7 +463,7 @@ describe("who it is", () => {
       ),
       { [m3]: masterAddress(3) },
     ));
-  it("two names of one address", () =>
+  it("one address with two names is refused", () =>
     refused(
       withCluster(begun.world, ({ nodes: all }) => ({
         nodes: [
@@ -476,7 +473,7 @@ describe("who it is", () => {
       })),
       /one address has several names \(master-3\.example\.com in the Nodes, .*; evil\.example\.com in the Nodes\)/,
     ));
-  it("the address of a declared node or load balancer", () => {
+  it("the address of a declared node or load balancer is refused", () => {
     refused(
       nodes(() => ({ address: "192.168.55.31" })),
       /node-0\.example\.com is declared, as no master, with its name or address/,
@@ -486,7 +483,7 @@ describe("who it is", () => {
       /lb-0\.example\.com is declared/,
     );
   });
-  it("the address of a declared master is that master's", () =>
+  it("a Node with a declared master's address is attributed to that master", () =>
     assert.deepEqual(
       halfRetiredHosts(seenBy({ ...begun, world: nodes(() => ({ address: masterAddress(0) })) }), adoption())[m3],
       m3,
@@ -501,24 +498,24 @@ describe("who it is", () => {
     "224.0.0.1",
     "::ffff:127.0.0.1",
   ])
-    it(`${address} is no other machine's`, () =>
+    it(`${address} is refused, because it does not identify another machine`, () =>
       refused(
         nodes(() => ({ address })),
         /is no address of another machine|several addresses|no host name as of RFC 1123/,
       ));
-  it("the bastion is no master", () => {
+  it("the bastion is not treated as a master", () => {
     const change = adoption();
     const bastion = { host: masterAddress(3), user: "ops" };
     const settings = { ...change.settings, ssh: { ...change.settings.ssh, bastion } };
     const [verdict] = judgeUndeclared(seenBy(begun), { ...change, settings });
     assert.match(verdict?.text ?? "", /192\.168\.55\.21 is declared, as no master, with its name or address/);
   });
-  it("a name that is none", () =>
+  it("an invalid host name is refused", () =>
     refused(
       nodes(() => ({ name: "-rm;evil" })),
       /that is no host name as of RFC 1123/,
     ));
-  it("control characters are shown as such", () => {
+  it("control characters in a name are escaped", () => {
     const verdict = judgeUndeclared(seenBy({ ...begun, world: nodes(() => ({ name: "a\x1b[2J" })) }), adoption()).find(
       ({ says }) => says === "refused",
     );
@@ -526,9 +523,9 @@ describe("who it is", () => {
   });
 });
 
-describe("a state that does not know it", () => {
+describe("a later run with an undeclared master", () => {
   const before = stayingAs(changeWithout(3, []), "master");
-  it("tells how it can be finished, and leaves it", () => {
+  it("explains how to finish a retirement that the state does not know, and does not finish it itself", () => {
     const { world } = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods"]);
     const { notes, refusals } = judge(seenBy({ world, kept: {} }), adoption(), before);
     assert.ok(
@@ -541,7 +538,7 @@ describe("a state that does not know it", () => {
     );
     assert.match(refusals.join(), /^etcd has a member that is not declared: ed4f0efd277d7599/);
   });
-  it("says nothing of what it knows", () => {
+  it("adds no such note for a master that the state knows", () => {
     const { world } = after4([pool0]);
     const { notes } = judge(world, { ...retirement }, { ...before, [m3]: masterAddress(3) });
     assert.ok(!notes.some((note) => note.includes("neither the configuration")));

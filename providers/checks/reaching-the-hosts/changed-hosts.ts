@@ -135,7 +135,7 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
   return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
 }
 
-/** Explains how to retire the machine that has replaced a master. `kinds` lists the changes to acknowledge. */
+/** Explains how to retire the machine that has replaced a master. `what` lists the changes to acknowledge. */
 export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
   const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;

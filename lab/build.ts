@@ -1,5 +1,5 @@
 /**
- * What the lab and its demo are made of, made once a machine: packages, the hosts' file system, the pod image, keys,
+ * Builds what the lab and the demo need, once per machine: packages, the hosts' file system, the pod image, keys,
  * Kubernetes and the Pulumi CLI.
  */
 import { spawnSync } from "node:child_process";
@@ -30,14 +30,14 @@ interface BuildTask {
   make: (text: string) => Promise<unknown>;
 }
 
-/** What the hosts need, each after the one above it. */
+/** The tasks that prepare the hosts. They must run in this order. */
 const systemTasks: readonly BuildTask[] = [
   { text: "installing Debian packages", isThere: () => missingPackages().length === 0, make: installDebianPackages },
   {
     text: "building the hosts' file system",
     isThere: () => existsSync(buildOutputs.rootfs),
     make: async (as) => {
-      // a folder cannot be removed while an interrupted debootstrap's mounts are in it
+      // The folder cannot be removed while it contains the mounts of an interrupted debootstrap.
       const unmount = 'grep -o " $1/[^ ]*" /proc/mounts | sort -r | xargs -r umount --lazy';
       await runCommand("bash", ["-c", unmount, "unmount", `${buildOutputs.rootfs}.part`]);
       await runCommand("nice", [join(buildScripts, "rootfs.sh"), buildOutputs.rootfs], {
@@ -76,12 +76,11 @@ const systemTasks: readonly BuildTask[] = [
 ];
 
 /**
- * Makes whatever this machine has not got yet, before anything is started. The packages and the file system wait for
- * the network and the disk, compilers for the processors: they go beside each other. Throws `MissingRequirement` with
- * one sentence when it cannot be done here.
- * @param etcd which the hosts are to run
- * @param then what needs no more than the hosts' own parts: done while the Pulumi CLI may still be compiled
- * @returns the etcd that they run
+ * Builds whatever this machine still lacks. The packages and the file system are I/O-bound and the compilers are
+ * CPU-bound, so they run concurrently. Throws `MissingRequirement` if this machine cannot build the lab.
+ * @param etcd the etcd version that the hosts should run
+ * @param then runs as soon as the hosts' parts are built, while the Pulumi CLI may still be compiling
+ * @returns the etcd version that the hosts will run
  */
 export async function buildLab(
   etcd: EtcdVersion | "3.2" = "3.2.32",
@@ -97,7 +96,7 @@ export async function buildLab(
     ...(hasPrograms(etcd) ? [] : [etcd === "3.2" ? ready(setupParts.etcd) : setupParts.etcd]),
   ];
   if (missing.length > 0) showProgress(setupAnnouncement(missing));
-  // those that must be built say what they need more, as soon as their download has failed
+  // This is the minimum. A part that has to be compiled checks for more disk space once its download has failed.
   requireMachine({ diskGiB: leastCost(missing).GiB });
   let programs: Promise<EtcdVersion> | undefined;
   const ofHosts = () => (programs ??= buildPrograms(etcd));
@@ -106,7 +105,7 @@ export async function buildLab(
     await then(await ofHosts());
   };
   const cli = async () => {
-    // a compiler takes every processor, and it is the hosts that are waited for first
+    // Compiling the CLI uses every CPU, so build the hosts' programs first, because they are needed sooner.
     await ofHosts();
     await engine();
   };
@@ -128,9 +127,9 @@ async function makeInTurn(tasks: readonly BuildTask[]): Promise<void> {
 }
 
 /**
- * netavark calls iptables; crun does not run system containers on every machine, runc does; the tests of the SSH layer
- * start an sshd; a snapshot's restore is rehearsed with etcd, what is edited is shown to haproxy and to Ansible, and
- * the scripts for hosts to shellcheck.
+ * Maps each required program to its package. netavark calls iptables. runc is used because crun cannot run system
+ * containers on every machine. The SSH tests start an sshd, and a snapshot's test restore needs etcd. haproxy and
+ * Ansible validate the edited files, and shellcheck validates the host scripts.
  */
 const debianPackages = {
   podman: "podman",
@@ -154,7 +153,7 @@ const debianPackages = {
   shellcheck: "shellcheck",
 };
 
-/** Pages are shown to a browser with `--all` only: it is larger than everything else together. */
+/** The browser is installed only with `--all`, because it is larger than everything else together. */
 const wantedPackages = (): Readonly<Record<string, string>> =>
   process.env["OPENSHIFT_MASTERS_TEST_ALL"] === undefined
     ? debianPackages
@@ -172,7 +171,7 @@ async function installDebianPackages(as: string): Promise<void> {
       `The lab needs ${names.join(", ")} and this machine has no apt-get: install them and run this again.`,
     );
   if (names.includes("gcc")) names.push("libc6-dev");
-  // no service may be started by installing its package: the sshd is for the tests to start on a port of their own
+  // Installing a package must not start its service. The tests start sshd themselves, on their own port.
   const script = `policy=/usr/sbin/policy-rc.d
     [ -e $policy ] || { printf '#!/bin/sh\\nexit 101\\n' >$policy; chmod +x $policy; trap 'rm -f '$policy EXIT; }
     dpkg --configure -a # what an interrupted run left half installed

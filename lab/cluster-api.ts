@@ -1,4 +1,4 @@
-/** The API of the running lab, asked as system:admin through the first load balancer. */
+/** A client for the running lab's API. It connects as system:admin through the first load balancer. */
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
@@ -38,7 +38,7 @@ export const labPkiFile = (name: string): Buffer => readFileSync(join(buildOutpu
 
 type Method = "GET" | "POST" | "PATCH" | "DELETE";
 
-/** Sends a request, and returns when the answer begins; `signal` ends both. */
+/** Sends a request, and returns when the response starts. `signal` aborts both the request and the response. */
 export function openLabApi(method: Method, path: string, signal: AbortSignal, body?: object): Promise<IncomingMessage> {
   const content = body === undefined ? "" : JSON.stringify(body);
   const headers = {
@@ -53,7 +53,7 @@ export function openLabApi(method: Method, path: string, signal: AbortSignal, bo
   });
 }
 
-/** @throws Failed when the API does not answer within 20 s, or refuses */
+/** @throws Failed if the API returns an error, or does not respond within 20 s */
 export async function askLabApi<T>(method: Method, path: string, body?: object): Promise<T> {
   try {
     const answer = await openLabApi(method, path, AbortSignal.timeout(20_000), body);

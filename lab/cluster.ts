@@ -1,4 +1,4 @@
-/** The lab's cast: names, addresses and folders, in one place. */
+/** The lab's host names, addresses and folders. */
 import { createHash } from "node:crypto";
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -7,7 +7,7 @@ import { type Shape, etcdHostsFor } from "./shapes.ts";
 
 export const domain = "example.com";
 export const labNetwork = { name: "openshift-masters-lab", subnet: "192.168.55.0/24", gateway: "192.168.55.1" };
-/** Where SSH reaches the hosts, in the shape that has a network of its own for it: 10.99.0.8 beside 192.168.55.8. */
+/** The separate SSH network of the `two-networks` shape. The host 192.168.55.8 is 10.99.0.8 on this network. */
 export const sshNetwork = { name: "openshift-masters-ssh", subnet: "10.99.0.0/24", gateway: "10.99.0.1" };
 export const sshAddress = (address: string, shape: readonly Shape[]): string =>
   shape.includes("two-networks") ? address.replace(/^.*\./, "10.99.0.") : address;
@@ -16,7 +16,7 @@ const masterAddresses = [8, 12, 13, 21, 22, 23, 24];
 const etcdOnlyHosts: LabHosts = Object.fromEntries([0, 1, 2, 3].map((n) => [`etcd-${n}`, `192.168.55.${41 + n}`]));
 const otherHosts = { "lb-0": "192.168.55.5", "lb-1": "192.168.55.6", "node-0": "192.168.55.31" };
 
-/** Short host name → address; the first four masters are the vendor's own example. */
+/** Maps short host names to addresses. The first four masters match the example in the vendor's documentation. */
 export type LabHosts = Readonly<Record<string, string>>;
 
 export function labHosts(masters: number, shape: readonly Shape[] = []): LabHosts {
@@ -43,19 +43,19 @@ export const workerHosts: LabHosts = { ...realNodeHosts, ...simulatedNodeHosts }
 
 export const everyHost: LabHosts = { ...labHosts(masterAddresses.length), ...etcdOnlyHosts, ...workerHosts };
 
-/** `name=address`, as the scripts take hosts. */
+/** Formats the hosts as `name=address` arguments for the lab's shell scripts. */
 export const hostPairs = (hosts: LabHosts): string[] =>
   Object.entries(hosts).map(([name, address]) => `${name}=${address}`);
 
 export const isMasterName = (host: string): boolean => host.startsWith("master-");
 export const runsKubelet = (host: string): boolean => isMasterName(host) || host in realNodeHosts;
-/** The hosts of these that run a member of etcd. */
+/** Returns the hosts that run an etcd member. */
 export const etcdHostsIn = (hosts: LabHosts, shape: readonly Shape[]): string[] =>
   etcdHostsFor(Object.keys(hosts).filter(isMasterName), shape);
 export const qualifiedName = (host: string): string => `${host}.${domain}`;
 
 const labFolder = import.meta.dirname;
-/** The checkout's own git-ignored folder: stack configuration, key, known_hosts, inventory, state. */
+/** The git-ignored folder for the lab's stack configuration, SSH key, known_hosts, inventory and state. */
 export const workFolder = join(labFolder, "..", ".lab");
 
 const cachedPath = (name: string, ...sources: string[]): string => {
@@ -68,21 +68,21 @@ const filesIn = (folder: string): string[] =>
     .sort()
     .map((name) => `${folder}/${name}`);
 const podFiles = ["files/openshift", "files/pause.c", "pod-image.sh"];
-/** This file names the hosts that get keys. */
+/** cluster.ts is included because it lists the hosts that get keys. */
 const pkiFiles = ["pki.sh", "cluster.ts"];
 const openshiftSources = filesIn("openshift");
 const hostFiles = ["hosts.sh", "master-config.sh", ...filesIn("files")];
 
-/** Everything that is built once a machine, keyed by what it is made from. */
+/** The paths of everything that is built once per machine. Each path contains a hash of its sources. */
 export const buildOutputs = {
   rootfs: cachedPath("rootfs", "rootfs.sh"),
   podImage: cachedPath("pod-image", "rootfs.sh", ...podFiles),
   pki: cachedPath("pki", ...pkiFiles),
-  /** The lab's own program: what 3.11 does and upstream does not. */
+  /** The lab's wrapper program, which adds the 3.11 behaviour that upstream Kubernetes lacks. */
   openshift: cachedPath("openshift", ...openshiftSources),
-  /** The program of the router and of the application behind it, and its image. */
+  /** The program that acts as the router and as the application behind it, and its image. */
   web: cachedPath("web", ...filesIn("web")),
-  /** What a cluster of this kind looks like when all is well, ready to be started again. */
+  /** The saved state of a healthy cluster of this kind, from which the lab can be restarted. */
   golden: (kind: string): string =>
     cachedPath(
       `golden-${kind}`,
@@ -95,8 +95,8 @@ export const buildOutputs = {
     ),
 } as const;
 
-/** The name of the image that every host starts from; it carries the hash of what it was built from. */
+/** The image that every host starts from. Its tag contains the hash of its sources. */
 export const hostImage = `localhost/openshift-masters/host:${basename(buildOutputs.rootfs)}`;
 
-/** Where the running hosts keep what must not lie on an overlay. */
+/** The folder for the running hosts' data that cannot be stored on an overlay file system. */
 export const stateFolder = join(cacheFolder(), "lab", "running");

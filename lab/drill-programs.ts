@@ -1,4 +1,4 @@
-/** The lab's programs as a folder for `drill`: its `openshift` and `oc` are scripts, which need others beside them. */
+/** Writes a folder of the lab's programs for `drill`, with the binaries that its `openshift` and `oc` scripts call. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildOutputs } from "./cluster.ts";

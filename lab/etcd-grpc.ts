@@ -1,4 +1,4 @@
-/** etcd's gRPC over Node's HTTP/2, where etcdctl is too slow or has no command: put, range, and raising an alarm. */
+/** A minimal etcd gRPC client for put, range and alarms, for which etcdctl is too slow or has no command. */
 import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { buildOutputs } from "./cluster.ts";
 
 const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
 
-/** A connection to the member at an address, as master-0's API has one. */
+/** Connects to the member at this address, with the client certificate of master-0's API server. */
 export function connectToEtcd(address: string): ClientHttp2Session {
   const subject = "master-0/master.etcd-client";
   const session = connect(`https://${address}:2379`, {
@@ -14,17 +14,17 @@ export function connectToEtcd(address: string): ClientHttp2Session {
     cert: file(`${subject}.crt`),
     key: file(`${subject}.key`),
   });
-  // every call tells its own failure
+  // Each call reports its own failure.
   session.on("error", () => undefined);
   return session;
 }
 
-/** Resolves when the write is acknowledged. @throws Error when it is not, or not known to be, within 5 s */
+/** Resolves when etcd acknowledges the write. Rejects if the write fails or is not acknowledged within 5 s. */
 export const putKey = async (session: ClientHttp2Session, key: string, value: string): Promise<void> => {
   await callEtcd(session, "KV/Put", [...field(1, Buffer.from(key)), ...field(2, Buffer.from(value))]);
 };
 
-/** Keys from `from` up to, and without, `end`, with their values: at most `limit`. */
+/** Returns at most `limit` keys with their values, from `from` (inclusive) to `end` (exclusive). */
 export async function readKeys(
   session: ClientHttp2Session,
   from: string,
@@ -43,7 +43,7 @@ export async function readKeys(
     });
 }
 
-/** Raises or clears NOSPACE for a member, as a member does whose quota is used up. */
+/** Raises or clears a member's NOSPACE alarm, which etcd raises when its quota is used up. */
 export const setSpaceAlarm = async (
   session: ClientHttp2Session,
   action: "activate" | "deactivate",
@@ -98,7 +98,7 @@ const field = (number: number, bytes: Buffer): Buffer[] => [
   bytes,
 ];
 
-/** The fields of a message: of numbers only their place is read over, of everything else the bytes are kept. */
+/** Parses a protobuf message. Length-delimited fields keep their bytes, and the values of varints are skipped. */
 function fieldsOf(message: Buffer): { number: number; bytes: Buffer }[] {
   const fields: { number: number; bytes: Buffer }[] = [];
   let at = 0;

@@ -1,6 +1,6 @@
 /**
- * Old etcds: 3.2.32, which OpenShift 3.11 ships, and 3.3.25 from their Go modules, by the go.mod and go.sum in
- * `modules/`; 3.2.21 ready made.
+ * Provides old etcd versions. 3.2.32 (which OpenShift 3.11 ships) and 3.3.25 are built from the Go modules pinned in
+ * `modules/`. 3.2.21 is downloaded prebuilt.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -10,10 +10,10 @@ import { goBuild } from "../tools/go-build.ts";
 import { cacheFolder, MissingRequirement } from "../tools/needs.ts";
 
 const modules = { "3.2.32": "etcd32", "3.3.25": "etcd33" } as const;
-/** Written for a codec that panics when it is built with today's Go; without it the codec reflects. */
+/** This generated codec panics when built with a current Go. Without the file, the codec uses reflection. */
 const omittedSources = { "3.2.32": ["github.com/coreos/etcd/client/keys.generated.go"], "3.3.25": [] };
 const etcdPackages = { etcd: "github.com/coreos/etcd", etcdctl: "github.com/coreos/etcd/etcdctl" } as const;
-/** The newest 3.2 that conda-forge has. */
+/** The newest etcd 3.2 on conda-forge. */
 const condaEtcd = {
   name: "etcd",
   version: "3.2.21",
@@ -25,7 +25,7 @@ const condaEtcd = {
 export type OldEtcd = keyof typeof modules | typeof condaEtcd.version;
 export const isOldEtcd = (version: string): version is OldEtcd => version in modules || version === condaEtcd.version;
 
-/** As `lab status` tells it. */
+/** Returns the origin of this etcd version, as `lab status` shows it. */
 export const etcdFrom = (version: string): string =>
   version === condaEtcd.version ? "conda-forge" : isOldEtcd(version) ? "built here" : "Debian";
 
@@ -33,10 +33,7 @@ const folderOf = (version: OldEtcd): string => join(cacheFolder(), `etcd-${versi
 export const hasOldEtcd = (version: OldEtcd): boolean =>
   condaEtcd.programs.every((name) => existsSync(join(folderOf(version), name)));
 
-/**
- * The folder with the programs of that version, made now if one is missing. @throws as `goBuild` and `installFromConda`
- * do
- */
+/** Returns the folder with this version's programs, and builds or downloads them if necessary. */
 export async function oldEtcd(
   version: OldEtcd,
   names: readonly (keyof typeof etcdPackages)[] = ["etcd", "etcdctl"],
@@ -63,7 +60,7 @@ function toolFor(version: string): string {
   return tool;
 }
 
-/** The etcd 3.2 that is there soonest: the one of OpenShift 3.11 unless a ready one spares building it. */
+/** Picks the etcd 3.2 that is available soonest: 3.2.32, unless the prebuilt 3.2.21 avoids a build. */
 export async function makeSoonestEtcd32(): Promise<OldEtcd> {
   if (hasOldEtcd("3.2.32") || (condaTool() === undefined && !hasOldEtcd(condaEtcd.version))) return "3.2.32";
   const made = (version: OldEtcd) => async () => {

@@ -1,7 +1,4 @@
-/**
- * The first state of the cluster, made once: booted from nothing, filled with a little life, stopped, and its etcd data
- * kept.
- */
+/** Creates the lab's initial state once: boots a new cluster, adds some workloads, stops it and saves its etcd data. */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,8 +11,8 @@ import { type Programs, programsKey } from "./programs.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
 
 /**
- * Pods that a drain must move, and some of a DaemonSet. Without an empty selector of its own, 3.11 keeps a namespace's
- * pods off the masters.
+ * Defines pods that a drain must evict, and a DaemonSet. The namespace needs an empty node selector, because 3.11 would
+ * otherwise keep its pods off the masters.
  */
 const lifeManifest = `
 apiVersion: v1
@@ -50,7 +47,7 @@ spec:
       containers: [{ name: agent, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
 `;
 
-/** Finished pods on a master: a deployer, and a report with local data under a budget that it can never meet. */
+/** Defines two finished pods on a master: a deployer, and a Job with local data whose PDB can never be satisfied. */
 const finishedPodsManifest = (node: string, n: number): string => `
 ---
 apiVersion: batch/v1
@@ -87,14 +84,14 @@ metadata: { name: report, namespace: demo }
 spec: { minAvailable: 1, selector: { matchLabels: { app: report } } }
 `;
 
-/** How the cluster differs from others of its kind. */
+/** The options that distinguish one lab cluster from another. */
 export interface LabKind {
   readonly grace: number;
   readonly programs: Programs;
   readonly shape: readonly Shape[];
 }
 
-/** Where the first state of such a cluster is kept. */
+/** Returns the cache folder for the initial state of such a cluster. */
 export function firstStateFolder(hosts: LabHosts, { grace, programs, shape }: LabKind): string {
   const masters = Object.keys(hosts).filter(isMasterName).length;
   return buildOutputs.golden(
@@ -102,7 +99,7 @@ export function firstStateFolder(hosts: LabHosts, { grace, programs, shape }: La
   );
 }
 
-/** Returns the folder with the hosts' trees and the masters' etcd data, making it when this machine has none. */
+/** Returns the folder with the hosts' file trees and etcd data, and creates it if it is not cached yet. */
 export async function makeFirstState(hosts: LabHosts, kind: LabKind): Promise<string> {
   const folder = firstStateFolder(hosts, kind);
   if (existsSync(folder)) return folder;
@@ -140,7 +137,7 @@ async function fillCluster(
     manifest,
     lifeManifest + budgetManifest + masters.map((name, n) => finishedPodsManifest(node(name), n + 1)).join(""),
   );
-  // the lab's own `oc` would not send to an API of 3.11 what that does not know: topologySpreadConstraints
+  // Validation is off, because the lab's `oc` would reject topologySpreadConstraints, which a 3.11 API does not know.
   const apply = () =>
     runCommand("bash", [
       "-c",
@@ -149,8 +146,8 @@ async function fillCluster(
       containerName(first),
       manifest,
     ]);
-  // pods are let in when the controllers have made the namespace's service account, for which those of 3.11 take more
-  // than a minute
+  // Pods are admitted only once the namespace has its service account. The 3.11 controllers take over a minute for
+  // that.
   await apply().catch(async () => {
     await untilTrue(
       "the namespace demo has its service account",

@@ -1,4 +1,4 @@
-/** When is the lab as it should be? Asked of the hosts themselves, never waited for by the clock. */
+/** Checks that the lab is healthy by querying the hosts, rather than by waiting for a fixed time. */
 import { spawn } from "node:child_process";
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { runInHost } from "./hosts.ts";
 import { kubernetesFolder } from "./kubernetes.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
 
-/** The result of one look: APIs and Endpoints are compared with `masters`, etcds with `members`. */
+/** The counts from one check. `apis` and `endpoints` should equal `masters`, and `etcds` should equal `members`. */
 export interface LabHealth {
   masters: number;
   members: number;
@@ -30,7 +30,7 @@ const outputOrNothing = (command: string, args: readonly string[]): Promise<stri
 const curl = (url: string, ...more: string[]): Promise<string> =>
   outputOrNothing("curl", ["-sk", "--max-time", "3", ...more, url]);
 
-/** kubectl as system:admin; `server` is an address, default lb-0's. */
+/** Runs kubectl as system:admin. By default, `server` is the address of lb-0. */
 export const askKubectl = (args: readonly string[], port = 8443, server = "192.168.55.5"): Promise<string> =>
   outputOrNothing(join(kubernetesFolder(), "kubectl"), [
     "--kubeconfig",
@@ -81,12 +81,12 @@ export async function lookAtLab(hosts: LabHosts, shape: readonly Shape[]): Promi
 export const isHealthy = (h: LabHealth): boolean =>
   [h.apis, h.endpoints].every((n) => n === h.masters) && h.etcds === h.members && h.balancers === 2;
 
-/** Of one master: the kubelet names a container's log by how often it has started it again. */
+/** Runs on one master. The kubelet names a container's log file after its restart count. */
 const apiReportScript = `cd /var/log/pods/*master-api*/api
   last=$(ls | grep -E '^[0-9]+[.]log$' | sort -n | tail -n 1)
   echo "API's restarts: \${last%.log}; its last line: $(tail -n 1 "$last" | cut -d' ' -f4- | cut -c1-200)"`;
 
-/** What tells a busy machine from a broken lab, when the hosts are gone and only this text is left. */
+/** Reports each API server's restarts and last log line, which help to tell a busy machine from a broken lab. */
 async function apiReports(hosts: LabHosts): Promise<string[]> {
   const report = async (master: string): Promise<string> =>
     `${master}: ${(await runInHost(master, apiReportScript).catch(() => "its API has no log")).trim()}`;
@@ -94,9 +94,9 @@ async function apiReports(hosts: LabHosts): Promise<string[]> {
 }
 
 /**
- * Polls until every member, API, address and load balancer is there.
- * @param deadline seconds; no longer than the liveness probes of `hosts.sh` let a pod start
- * @throws Failed with what was missing by then
+ * Polls until all etcd members, API servers, endpoints and load balancers are healthy.
+ * @param deadline in seconds; at most the startup time that the liveness probes in `hosts.sh` allow
+ * @throws Failed with what was still missing at the deadline
  */
 export async function waitHealthy(hosts: LabHosts, shape: readonly Shape[] = [], deadline = 600): Promise<void> {
   const end = Date.now() + deadline * 1000;

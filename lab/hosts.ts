@@ -1,4 +1,4 @@
-/** Starting, stopping and asking the lab's hosts: system containers, each with its own systemd, sshd and address. */
+/** Starts, stops and queries the lab's hosts, which are system containers with their own systemd, sshd and address. */
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -23,10 +23,9 @@ import type { Shape } from "./shapes.ts";
 
 const hostScriptsFolder = import.meta.dirname;
 export const podman = (...args: string[]): Promise<string> => runCommand("podman", ["--runtime", "runc", ...args]);
-/** podman's own name of a host's container: short names are for people. */
 export const containerName = (host: string): string => `openshift-masters-${host}`;
 
-/** Writes the file trees of `hosts` to a folder of their own; `grace` is the API's time to end, in seconds. */
+/** Writes the hosts' file trees to `folder`. `grace` is the API server's shutdown grace period in seconds. */
 export const writeTrees = (
   folder: string,
   hosts: LabHosts,
@@ -43,11 +42,11 @@ export const writeTrees = (
     },
   });
 
-/** Removes every host of the lab that is there, whoever started it, and what it wrote. */
+/** Removes all lab hosts and their data, no matter which process started them. */
 export async function removeHosts(): Promise<void> {
   const names = Object.keys(everyHost).map(containerName);
   await podman("rm", "--force", "--time", "0", "--volumes", "--ignore", ...names);
-  // removing the network frees the addresses and links that a killed start took for hosts it never made
+  // Removing the network frees the addresses and links that an interrupted start reserved for hosts it never created.
   const script = `while [ $# -gt 0 ]; do
       ! podman network exists "$1" || podman network rm --force "$1" || exit 1
       for bridge in $(ip -o -4 address show to "$2" | awk '$2 ~ /^podman[0-9]+$/ { print $2 }'); do
@@ -61,20 +60,20 @@ export async function removeHosts(): Promise<void> {
   rmSync(stateFolder, { recursive: true, force: true });
 }
 
-/** Removes one host at once, with all that it wrote; nothing on it is told to end. */
+/** Removes one host and its data immediately, without a clean shutdown. */
 export async function removeOneHost(host: string): Promise<void> {
   await podman("rm", "--force", "--time", "0", "--volumes", "--ignore", containerName(host));
   rmSync(join(stateFolder, host), { recursive: true, force: true });
 }
 
 interface HostContents {
-  /** A folder that may hold `<host>.etcd.tar`, the etcd data a host starts with. */
+  /** A folder that may contain `<host>.etcd.tar`, the initial etcd data of a host. */
   readonly data?: string;
-  /** Whether a master has the image of the pods from the start, which is the default. */
+  /** Whether a master starts with the pod image already imported. The default is true. */
   readonly hasPodImage?: boolean;
 }
 
-/** Starts `hosts` from trees of files. */
+/** Starts the hosts from their file trees in the folder `trees`. */
 export async function startHosts(
   hosts: LabHosts,
   programs: Programs,
@@ -97,15 +96,15 @@ export async function startHosts(
 }
 
 /**
- * Podman keeps all containers in one control group, which is served like one session of a user; beside other work the
- * lab needs more.
+ * Podman puts all containers in one cgroup, which gets the CPU share of one user session. On a busy machine the lab
+ * needs more.
  */
 function raiseCpuShares(): void {
   const shares = "/sys/fs/cgroup/cpu/libpod_parent/cpu.shares";
   if (existsSync(shares)) writeFileSync(shares, "2048");
 }
 
-/** An address keeps its MAC: with another, a new machine is out of reach until its neighbours' ARP entries expire. */
+/** Derives the MAC from the IP. With a new MAC, a replacement machine would be unreachable until ARP entries expire. */
 function attachment(network: string, address: string): string {
   const bytes = address.split(".").map((part) => Number(part).toString(16).padStart(2, "0"));
   return `${network}:ip=${address},mac=02:00:${bytes.join(":")}`;
@@ -130,7 +129,7 @@ async function startHost(
     volumes.push("--privileged", "--cgroupns=private", "--pids-limit=-1");
     volumes.push("-v", `${containerd}:/var/lib/containerd`, "-v", `${buildOutputs.podImage}:/opt/img:ro`);
   } else {
-    // ssh to a namespaced host needs nothing more; haproxy needs to bind, which it may
+    // This is the only extra capability that sshd needs. haproxy is already allowed to bind its ports.
     volumes.push("--cap-add=AUDIT_WRITE");
   }
   await podman(
@@ -143,7 +142,7 @@ async function startHost(
     "--network",
     attachment(labNetwork.name, address),
     ...(ssh === address ? [] : ["--network", attachment(sshNetwork.name, ssh)]),
-    // /etc/hosts and /etc/resolv.conf come from the host's tree, not from this machine
+    // /etc/hosts and /etc/resolv.conf come from the host's tree, not from this machine.
     "--no-hosts",
     "--dns=none",
     "--ulimit",
@@ -158,7 +157,7 @@ async function startHost(
     "/sbin/init",
   );
   const etcd = data === undefined ? "" : join(data, `${host}.etcd.tar`);
-  // one stream for the tree, with root as the owner of all
+  // Copy the tree as one tar stream, with root as the owner of every file.
   await runCommand("bash", [
     "-c",
     `set -o pipefail
@@ -172,7 +171,7 @@ async function startHost(
   await podman("start", containerName(host));
 }
 
-/** Takes a stopped host's etcd data out of its container, as `<host>.etcd.tar` in `folder`. */
+/** Copies a stopped host's etcd data out of its container, to `<host>.etcd.tar` in `folder`. */
 export const saveEtcd = (host: string, folder: string): Promise<string> =>
   runCommand("bash", [
     "-c",
@@ -185,11 +184,11 @@ export const saveEtcd = (host: string, folder: string): Promise<string> =>
 export const hostExists = async (host: string): Promise<boolean> =>
   (await runCommand("bash", ["-c", `podman ps --quiet --filter name=^${containerName(host)}$`])).trim() !== "";
 
-/** Runs a script of bash in a host, without SSH; `words` are its `$1`, `$2`, … */
+/** Runs a bash script inside a host, without SSH. The remaining arguments become `$1`, `$2` and so on. */
 export const runInHost = (host: string, script: string, ...words: string[]): Promise<string> =>
   podman("exec", containerName(host), "bash", "-ec", script, "lab", ...words);
 
-/** Asks until it is so; a command that fails meanwhile counts as "not yet". @throws Failed after four minutes */
+/** Polls until the condition holds, and treats a failed command as "not yet". Throws Failed after four minutes. */
 export async function untilLabHas(what: string, isSo: () => Promise<boolean>): Promise<void> {
   const seconds = 240;
   const end = Date.now() + seconds * 1000;

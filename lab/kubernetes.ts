@@ -1,4 +1,4 @@
-/** The Kubernetes that the lab's masters run, from wherever it is had soonest. */
+/** Provides the Kubernetes binaries for the lab's masters, from the fastest source that is available. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Failed } from "../tools/command.ts";
@@ -14,20 +14,20 @@ const kubernetesPrograms = ["kube-apiserver", "kube-controller-manager", "kube-s
 const version = "1.24.17";
 
 interface KubernetesSource {
-  /** As `lab status` tells it. */
+  /** The origin, as `lab status` shows it. */
   from: string;
-  /** Under the cache folder. */
+  /** Relative to the cache folder. */
   folder: string;
-  /** undefined: it cannot be had this way here. */
+  /** Undefined if this source is not available on this machine. */
   get: (() => Promise<unknown>) | undefined;
 }
 
-/** In the order in which they are tried. */
+/** The sources, in the order in which they are tried. */
 const sources = (): readonly KubernetesSource[] => {
   const tool = condaTool();
   const [official, ready] = [`kubernetes-${version}-official`, "kubernetes-1.24.3-conda-forge"];
   return [
-    // where releases up to 0.4 kept what they had downloaded or built
+    // Releases up to 0.4 cached their downloads and builds in this folder.
     { from: "kept by an earlier release", folder: `kubernetes-${version}`, get: undefined },
     {
       from: "downloaded",
@@ -52,20 +52,20 @@ const sources = (): readonly KubernetesSource[] => {
 const isInstalled = ({ folder }: KubernetesSource): boolean =>
   kubernetesPrograms.every((name) => existsSync(join(cacheFolder(), folder, name)));
 
-/** The folder with its programs, and where they came from; undefined before `makeKubernetes`. */
+/** Returns the folder with the binaries and their origin, or undefined if `makeKubernetes` has not run yet. */
 export function kubernetes(): { folder: string; from: string } | undefined {
   const found = sources().find(isInstalled);
   return found && { folder: join(cacheFolder(), found.folder), from: found.from };
 }
 
-/** Its folder, on a machine that has it. */
+/** Returns the folder with the binaries. Throws Failed if they are not installed. */
 export function kubernetesFolder(): string {
   const found = kubernetes();
   if (found === undefined) throw new Failed("Kubernetes is not there yet: npm run lab -- up makes it.");
   return found.folder;
 }
 
-/** Has it here, by the first way that works. @throws Failed or Missing as the last one does */
+/** Installs Kubernetes from the first source that works. If none works, throws the last source's error. */
 export async function makeKubernetes(): Promise<void> {
   if (kubernetes() !== undefined) return;
   await firstThatWorks(
@@ -74,7 +74,7 @@ export async function makeKubernetes(): Promise<void> {
   );
 }
 
-/** The official release, whose hash is that of CHANGELOG-1.24.md in kubernetes/kubernetes. */
+/** The official release. The hash is from CHANGELOG-1.24.md in kubernetes/kubernetes. */
 const officialRelease = {
   url: `https://dl.k8s.io/v${version}/kubernetes-server-linux-amd64.tar.gz`,
   sha512:
@@ -82,7 +82,7 @@ const officialRelease = {
   files: kubernetesPrograms.map((name) => `kubernetes/server/bin/${name}`),
 };
 
-/** The newest 1.24 that conda-forge has. */
+/** The newest Kubernetes 1.24 on conda-forge. */
 const condaPackages: readonly CondaPackage[] = [
   {
     name: "kubernetes-server",
@@ -101,9 +101,7 @@ const condaPackages: readonly CondaPackage[] = [
   },
 ].map((pinned) => ({ ...pinned, version: "1.24.3", build: "h889fc20_0" }));
 
-/**
- * Upstream with its staging modules, by the go.mod and go.sum in `modules/`: the versions that were proved to build.
- */
+/** Builds upstream Kubernetes with the module versions pinned in `modules/`, which are known to compile. */
 function fromSource(): Promise<string> {
   const stamp = ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"].flatMap((path) =>
     [`gitVersion=v${version}`, "gitMajor=1", "gitMinor=24"].map((value) => `-X ${path}.${value}`),

@@ -43,8 +43,8 @@ import {
 } from "./stack.ts";
 
 /**
- * Builds what is missing and starts the lab in its first state, replacing whatever an earlier run left.
- * @param options with "3.2" as its etcd, the one that is there soonest
+ * Builds what is missing and starts the lab in its initial state, replacing whatever an earlier run left.
+ * @param options an `etcd` of "3.2" selects the 3.2 release that is available soonest
  */
 export async function startLab(options: Omit<LabOptions, "etcd"> & { etcd?: EtcdVersion | "3.2" }): Promise<LabHosts> {
   if (options.masters < 3 || options.masters > 7) throw new Failed(`--masters takes 3 to 7, not ${options.masters}.`);
@@ -53,23 +53,20 @@ export async function startLab(options: Omit<LabOptions, "etcd"> & { etcd?: Etcd
   return resetLab({ ...options, etcd });
 }
 
-/** `npm run test:lab -- --programs FOLDER` reaches the stories' processes through this variable. */
+/** `npm run test:lab -- --programs FOLDER` passes the folder to the test processes in this variable. */
 function withTestPrograms(options: LabOptions): LabOptions {
   const programs = process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"];
   return programs === undefined ? options : { programs, ...options };
 }
 
-/**
- * Makes the first state of such a lab, which `reset` then finds; no host runs afterwards. Everything must have been
- * built.
- */
+/** Creates and caches the initial state for `reset`, and leaves no host running. The lab must have been built. */
 export async function prepareLab(wanted: LabOptions): Promise<void> {
   const options = withTestPrograms(wanted);
   const [hosts, kind] = [labHosts(options.masters, options.shape), labKindOf(options)];
   if (!existsSync(firstStateFolder(hosts, kind))) await useLab(() => makeFirstState(hosts, kind));
 }
 
-/** Brings back the first state: hosts, data and stack. Everything must have been built. */
+/** Restores the hosts, their data and the stack to the initial state. The lab must have been built. */
 export async function resetLab(wanted: LabOptions = savedOptions()): Promise<LabHosts> {
   await takeLab();
   const options = withTestPrograms(wanted);
@@ -93,7 +90,7 @@ export async function removeLab(): Promise<void> {
   await withProgress("lab: removing its hosts", removeHosts);
 }
 
-/** The environment in which `pulumi -s lab …` works. */
+/** Returns the environment variables that `pulumi -s lab …` needs. */
 export async function labEnvironment(): Promise<Record<string, string>> {
   const { bin, env } = await engine();
   return {
@@ -104,10 +101,7 @@ export async function labEnvironment(): Promise<Record<string, string>> {
   };
 }
 
-/**
- * From now on these masters have the etcdctl of OpenShift 3.11: what 3.2 lacks cannot be used. Their etcd stays what it
- * is.
- */
+/** Installs the etcdctl of OpenShift 3.11 on these masters, so newer commands fail. Their etcd is unchanged. */
 async function giveEtcdctl32(masters: readonly string[]): Promise<void> {
   const program = join(await oldEtcd("3.2.32"), "etcdctl");
   await Promise.all(masters.map((host) => podman("cp", program, `${containerName(host)}:/usr/bin/etcdctl`)));
@@ -119,7 +113,7 @@ function etcdVersion(text: string): EtcdVersion {
   return found;
 }
 
-/** Adds the worker nodes unless they are there, and simulates kubelets until the command is ended. */
+/** Adds the worker nodes if they are missing, and simulates their kubelets until the command is interrupted. */
 async function keepNodes(): Promise<never> {
   await useLab(async () =>
     hasAddedNodes() ? simulateWorkers() : withProgress("twelve nodes, a router and an application", addNodes),
@@ -146,7 +140,7 @@ async function showStatus(): Promise<number> {
   return isHealthy(seen) ? 0 : 1;
 }
 
-/** The words of an `ssh` that runs `command` on a host as root, with the lab's own key and known_hosts. */
+/** Returns the `ssh` arguments that run `command` on a host as root, with the lab's own key and known_hosts. */
 export function sshWords(host: string, command: readonly string[]): string[] {
   const address = everyHost[host.replace(`.${domain}`, "")];
   if (address === undefined)

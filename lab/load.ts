@@ -1,7 +1,7 @@
 /**
- * Clients of the API, all the time, through each load balancer and from several source addresses: new TLS connections,
- * requests on connections that stay open, reads of what is in etcd, and watches that never end by themselves. What
- * failed is counted; a connection that the API itself ended is counted apart, and its client must get on at once.
+ * Generates continuous API load through each load balancer and from several source addresses: new TLS connections,
+ * requests on keep-alive connections, reads from etcd, and endless watches. Failures are counted. Connections that the
+ * API server itself closed are counted separately, and the client's immediate retry must succeed.
  */
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -14,55 +14,46 @@ import { runCommand } from "../tools/command.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
 import { askSteadily } from "./steady-client.ts";
 
-/**
- * Addresses of the lab's network that the machine takes for the time of the load; `balance source` sends them different
- * ways.
- */
+/** This machine adds these addresses while the load runs, so that `balance source` picks different servers. */
 const sourceAddresses = ["192.168.55.101", "192.168.55.102", "192.168.55.103", "192.168.55.104", "192.168.55.105"];
 
 export interface LoadResult {
-  /** All requests: those of their own connections and those on kept ones. */
+  /** The total number of requests, on both new and keep-alive connections. */
   readonly requests: number;
-  /** How many of them were the first of a new TLS connection. */
+  /** The number of requests that opened a new TLS connection. */
   readonly connections: number;
   readonly perSecond: number;
   readonly failed: readonly string[];
-  /**
-   * Milliseconds from having a connection to the answer: until then a request waits for its own client, which may be
-   * busy on its kept one.
-   */
+  /** The longest response time in ms. It excludes the time that a request was queued for a keep-alive connection. */
   readonly slowest: number;
-  /** Those among them that the API answers from etcd, which may let them wait while its leader changes. */
+  /** The requests that the API server answers from etcd. They may be delayed while etcd changes its leader. */
   readonly reads: { readonly requests: number; readonly slowest: number };
   readonly watches: number;
-  /** Kept connections and watches that the API ended: a client sees that, and asks again. */
+  /** The keep-alive connections and watches that the API server closed. Clients detect that and retry. */
   readonly ended: { readonly kept: number; readonly watches: number };
 }
 
 export interface RunningLoad {
-  /** Ends the load and tells what was seen. */
+  /** Stops the load and returns the results. */
   stop(): Promise<LoadResult>;
 }
 
 export interface LoadRates {
-  /** Milliseconds between two new connections of one source to one load balancer. */
+  /** Milliseconds between new connections from one source to one load balancer. */
   readonly fresh?: number;
-  /** Milliseconds between two requests on the kept connection of a source to a load balancer; 0: none. */
+  /** Milliseconds between requests on each keep-alive connection. 0 disables these requests. */
   readonly kept?: number;
-  /**
-   * Milliseconds between two reads from etcd of one source through one load balancer, each on a connection of its own;
-   * 0: none.
-   */
+  /** Milliseconds between reads from etcd, for each source and load balancer. 0 disables these reads. */
   readonly reads?: number;
-  /** A watch of each source through each load balancer. */
+  /** Whether each source keeps a watch open through each load balancer. */
   readonly watches?: boolean;
-  /** Seconds after which it stops by itself. */
+  /** Seconds after which the load stops automatically. */
   readonly limit?: number;
 }
 
 /**
- * Starts asking `/version` (and reading and watching namespaces) through every address.
- * @param balancers `192.168.55.5`, or `192.168.55.5:9443` for another port than the API's own
+ * Starts requesting `/version` (and optionally reading and watching namespaces) through every load balancer.
+ * @param balancers addresses such as `192.168.55.5`, or `192.168.55.5:9443` for a port other than 8443
  */
 export async function startLoad(
   balancers: readonly string[],
@@ -112,11 +103,10 @@ const addressAndPort = (balancer: string): { host: string; port: number } => {
   return { host, port: Number(port) };
 };
 
-/** How one request is sent. */
 interface SendOptions {
-  /** The agent of a kept connection, on which the request waits its turn; without one it gets a new connection. */
+  /** The agent of a keep-alive connection to queue the request on. Without it, a new connection is opened. */
   readonly agent?: Agent;
-  /** From etcd. */
+  /** Whether to send a request that the API server answers from etcd. */
   readonly reads?: boolean;
 }
 
@@ -135,10 +125,7 @@ class LoadClients {
   readonly #admin = {
     secureContext: createSecureContext({ ca: file("ca.crt"), cert: file("admin.crt"), key: file("admin.key") }),
   };
-  /**
-   * Connections on which a request was answered. An agent's own `reusedSocket` does not tell of requests that waited in
-   * its queue.
-   */
+  /** Connections that have served a response. The agent's `reusedSocket` is not set for requests that were queued. */
   readonly #kept = new WeakSet<Socket>();
   readonly #watching = new Set<() => void>();
   #ending = false;
@@ -152,7 +139,7 @@ class LoadClients {
     );
   }
 
-  /** As every HTTP client does, a request that finds its kept connection closed is sent again on a new one: once. */
+  /** Like any HTTP client, retries once on a new connection if the keep-alive connection turns out to be closed. */
   async #once(balancer: string, source: string, way: SendOptions): Promise<void> {
     try {
       await this.#send(balancer, source, way);
@@ -200,7 +187,7 @@ class LoadClients {
     });
   }
 
-  /** A watch without an end; when the API ends it, the client opens the next one, which must be answered. */
+  /** Keeps a watch open. When the API server closes it, the client opens another one, which must succeed. */
   watch(host: string, localAddress: string): void {
     if (this.#ending) return;
     this.seen.watches += 1;
@@ -249,17 +236,13 @@ class LoadClients {
   }
 }
 
-/** The kept connection was closed before anything of an answer came, or with the word that the API is ending. */
+/** The keep-alive connection was closed before any response, or the API server replied that it is shutting down. */
 class ConnectionEnded extends Error {}
 
-/**
- * An API that ends answers what still comes on open connections with 503 and Retry-After; every client of Kubernetes
- * asks again then.
- */
+/** A stopping API server answers requests on open connections with 503 and Retry-After. Kubernetes clients retry. */
 const isShuttingDown = (answer: IncomingMessage): boolean =>
   answer.statusCode === 503 && answer.headers["retry-after"] !== undefined;
 
-/** One line for people. */
 export const loadInWords = (seen: LoadResult): string =>
   `${seen.requests} requests (${seen.perSecond.toFixed(0)}/s, ${seen.connections} new TLS connections), ${seen.failed.length} failed, slowest ${seen.slowest} ms; ` +
   `${seen.reads.requests} of them read from etcd, slowest ${seen.reads.slowest} ms; ` +

@@ -1,7 +1,4 @@
-/**
- * A throw-away etcd cluster of real programs on loopback ports, with certificates: three members, and a fourth when it
- * is asked for.
- */
+/** A temporary cluster of real etcd processes on loopback ports, with TLS. It has three or four members. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
@@ -10,10 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/command.ts";
 
-/**
- * What a command gave: the two streams apart, and as they came together (`2>&1`) when it was run once more, if it could
- * be.
- */
+/** The result of a command. `merged` is the output of an optional second run with `2>&1`. */
 export interface EtcdctlRecording {
   readonly command: string;
   readonly code: number | null;
@@ -41,9 +35,9 @@ export class LoopbackEtcd {
   readonly #running = new Map<MemberName, ChildProcess>();
 
   /**
-   * @param programs folder of `etcd` and `etcdctl`
-   * @param port the first of ten ports
-   * @param options further ones for every etcd
+   * @param programs the folder that contains `etcd` and `etcdctl`
+   * @param port the first of ten consecutive ports
+   * @param options additional command-line options for every etcd
    */
   constructor(programs: string, port: number, options: readonly string[] = []) {
     this.#programs = programs;
@@ -54,14 +48,14 @@ export class LoopbackEtcd {
   client = (name: MemberName): string => `https://127.0.0.1:${this.#port + Number(name.slice(1))}`;
   peer = (name: MemberName): string => `https://127.0.0.1:${this.#port + 5 + Number(name.slice(1))}`;
 
-  /** Starts the three and waits until they serve. */
+  /** Starts the first three members, and waits until they are healthy. */
   async begin(): Promise<void> {
     await runCommand("sh", ["-ec", certificatesScript], { cwd: this.folder });
     for (const name of firstMembers) this.start(name, "new");
     await this.healthy(...firstMembers);
   }
 
-  /** @param state `existing` for one that joins with what `member add` made of it */
+  /** @param state `existing` for a member that joins after `member add` */
   start(name: MemberName, state: "new" | "existing"): void {
     const endpoint = this.client(name);
     const pki = ["cert-file=peer.crt", "key-file=peer.key", "trusted-ca-file=ca.crt", "client-cert-auth"];
@@ -83,7 +77,7 @@ export class LoopbackEtcd {
 
   signal = (name: MemberName, signal: NodeJS.Signals): boolean => this.#running.get(name)?.kill(signal) ?? false;
 
-  /** Ends a member gracefully; what it wrote stays. */
+  /** Stops a member gracefully, and keeps its data. */
   async stop(name: MemberName): Promise<void> {
     const child = this.#running.get(name);
     this.#running.delete(name);
@@ -93,7 +87,7 @@ export class LoopbackEtcd {
     await gone;
   }
 
-  /** Ends everything, and removes the folder. */
+  /** Stops all members, and removes the folder. */
   async end(): Promise<void> {
     for (const name of this.#running.keys()) {
       this.signal(name, "SIGCONT");
@@ -102,7 +96,7 @@ export class LoopbackEtcd {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  /** @throws Failed when one of them is not healthy within half a minute */
+  /** @throws Failed if any of these members is not healthy within 30 s */
   async healthy(...names: MemberName[]): Promise<void> {
     const end = Date.now() + 30_000;
     while (true) {
@@ -113,10 +107,7 @@ export class LoopbackEtcd {
     }
   }
 
-  /**
-   * Runs etcdctl with the options the program gives it on a host. @param again the words of the second run; none: no
-   * second run
-   */
+  /** Runs etcdctl with the options that the program uses. `again` has the arguments of an optional second run. */
   record(api: 2 | 3, args: readonly string[], at: readonly MemberName[], again?: readonly string[]): EtcdctlRecording {
     const { code, stdout, stderr } = this.#ctl(api, args, at, false);
     const command = `ETCDCTL_API=${api} etcdctl --endpoints ${at.map(this.client).join(",")} ${args.join(" ")}`;

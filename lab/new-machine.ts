@@ -1,4 +1,4 @@
-/** A master's machine is lost, and a freshly installed one takes its name and address. */
+/** Simulates the loss of a master's machine, and its replacement by a new one with the same name and address. */
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,11 +12,11 @@ import { readStandIn } from "./stand-ins.ts";
 
 export interface FreshLabMachine {
   readonly machineId: string;
-  /** Puts its host key into the lab's known_hosts, in place of the old machine's. */
+  /** Replaces the old machine's host key with the new one in the lab's known_hosts. */
   readonly trustHostKey: () => void;
 }
 
-/** What only openshift-ansible makes. */
+/** Paths that only openshift-ansible creates. */
 const absentPaths = [
   "etc/origin",
   "etc/etcd",
@@ -29,7 +29,7 @@ const absentPaths = [
   "etc/systemd/system/multi-user.target.wants/flanneld.service",
   "etc/systemd/system/docker.service.requires",
 ];
-/** What packages make and openshift-ansible fills. */
+/** Folders that packages create and openshift-ansible fills. */
 const emptyFolders = ["etc/cni/net.d", "etc/dnsmasq.d", "etc/pki/ca-trust/source/anchors"];
 
 const packagedFlanneld = `# Flanneld configuration options
@@ -45,7 +45,7 @@ FLANNEL_ETCD_PREFIX="/atomic.io/network"
 #FLANNEL_OPTIONS=""
 `;
 
-/** @throws Failed when the lab has no such master */
+/** @throws Failed if the lab has no such master */
 function addressOfMaster(host: string): string {
   const hosts = labHostsSoFar();
   const address = hosts[host];
@@ -55,7 +55,7 @@ function addressOfMaster(host: string): string {
   );
 }
 
-/** The master loses power for good. Returns when the load balancers have it DOWN and its Node is not ready. */
+/** Powers the master off permanently. Returns when the load balancers report it DOWN and its Node is not ready. */
 export async function loseMachine(host: string): Promise<void> {
   addressOfMaster(host);
   const { shape = [] } = savedOptions();
@@ -73,20 +73,20 @@ export async function loseMachine(host: string): Promise<void> {
   });
 }
 
-/** Makes of a master's tree that of a machine with the packages alone. */
+/** Reduces a master's file tree to that of a machine with only the packages installed. */
 function keepOnlyPackages(tree: string): void {
   for (const path of [...absentPaths, ...emptyFolders]) rmSync(join(tree, path), { recursive: true, force: true });
   for (const path of emptyFolders) mkdirSync(join(tree, path));
   writeFileSync(join(tree, "etc/sysconfig/flanneld"), packagedFlanneld);
   writeFileSync(join(tree, "usr/local/bin/docker"), readStandIn("docker"), { mode: 0o755 });
-  // the node service would import the image by itself, and so hide that nobody pulled it
+  // The node service would import the image itself, which would hide a missing image pull.
   const beforeNode = join(tree, "usr/local/sbin/lab-node-pre");
   writeFileSync(beforeNode, readFileSync(beforeNode, "utf8").replace(/^.* images import .*\n/m, ""));
 }
 
 /**
- * Replaces the master's machine, lost or not, by one that has the packages and nothing that openshift-ansible writes.
- * Returns when SSH and containerd answer.
+ * Replaces the master's machine, whether or not it was lost, with one that has the packages but nothing that
+ * openshift-ansible writes. Returns when SSH and containerd respond.
  */
 export async function newMachineFor(host: string): Promise<FreshLabMachine> {
   const address = addressOfMaster(host);

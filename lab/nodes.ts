@@ -34,11 +34,11 @@ const routerHosts = Object.entries(realNodeHosts).filter(([host]) => roleOf(host
 
 export const hasAddedNodes = (): boolean => existsSync(doneFile);
 
-/** Starts the simulator of the eight nodes of a lab that has them already. */
+/** Starts simulating the eight kubelets. The nodes must have been added to the lab already. */
 export const simulateWorkers = (): NodeSimulator =>
   simulateKubelets(Object.keys(simulatedNodeHosts).map(qualifiedName));
 
-/** A stack's configuration with a line for each added node, beside that of node-0. */
+/** Returns the stack's configuration with a line for each added node, after the line of node-0. */
 export function withAddedNodes(config: string): string {
   const lines = Object.entries(addedHosts).map(
     ([host, address]) => `    ${qualifiedName(host)}: { address: ${address} }\n`,
@@ -54,7 +54,7 @@ function inventoryWithNodes(inventory: string): string {
   return `${withNodes}\n# the nodes of the routers\n[infra]\n${infra}`;
 }
 
-/** Tells the running hosts and the administrator's own files of the added nodes. */
+/** Adds the new nodes to known_hosts, the inventory, the stack's configuration and the running hosts' /etc/hosts. */
 async function introduceNodes(running: readonly string[]): Promise<void> {
   appendFileSync(stackFiles.knownHosts, knownHostsText(addedHosts));
   editLabFile(stackFiles.inventory, inventoryWithNodes);
@@ -63,7 +63,7 @@ async function introduceNodes(running: readonly string[]): Promise<void> {
   await Promise.all(running.map((host) => runInHost(host, 'printf "%s\\n" "$@" >>/etc/hosts', ...lines)));
 }
 
-/** Gives a real node the image, its labels, and routes to the others' pods, as flannel's host-gw backend does. */
+/** Gives a real node the image, its labels, and routes to the other nodes' pods (like flannel's host-gw backend). */
 async function prepareRealNode(host: string, imageArchive: string): Promise<void> {
   await podman("cp", imageArchive, `${containerName(host)}:/var/tmp/web.tar`);
   await untilLabHas(`containerd answers on ${host}`, () => runInHost(host, "ctr version").then(() => true));
@@ -109,7 +109,7 @@ ${routerHosts.map(([host, address]) => `    server      ${host} ${address}:${por
 async function addRouterPools(balancer: string): Promise<void> {
   const pools = routerPool("router-http", 80) + routerPool("router-https", 443);
   await runInHost(balancer, 'printf %s "$1" >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy', pools);
-  // a server is UP before its first check, so the result of the check is waited for
+  // haproxy shows a server as UP before its first check, so wait for the check's result.
   const script = 'echo "show stat" | socat - /var/lib/haproxy/stats | grep -c "^router-https\\?,infra-.*,UP,.*,L4OK,"';
   await untilLabHas(
     `${balancer} has checked every router`,
@@ -131,7 +131,7 @@ function untilEveryPodAnswers(): Promise<void> {
 /**
  * Adds the nodes with their workloads to the running lab, its load balancers, known_hosts, inventory and stack `lab`.
  * @returns the running simulator, which the caller must stop
- * @throws Failed when the lab has a shape, lacks a host, or has had nodes added
+ * @throws Failed if the lab has a non-default shape, lacks a host, or already has the nodes
  */
 export async function addNodes(): Promise<NodeSimulator> {
   const kind = labKindOf(savedOptions());

@@ -1,12 +1,12 @@
-/** The lab has one user at a time: a second one would take the hosts away from the first. */
+/** A lock that allows one user of the lab at a time. A second user would replace the hosts of the first. */
 import { runAlone } from "../tools/alone.ts";
 
-/** Uses the lab for `work` alone. */
+/** Holds the lock while `work` runs. */
 export const useLab = <T>(work: () => Promise<T>): Promise<T> => runAlone("lab", "using the lab", work);
 
 let taken: Promise<void> | undefined;
 
-/** The lab is this process's until it ends; that of another one is waited for. */
+/** Waits for the lock, and holds it until this process exits. */
 export const takeLab = (): Promise<void> =>
   (taken ??= new Promise((resolve, reject) => {
     const untilTheEnd = () => {

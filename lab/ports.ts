@@ -1,8 +1,8 @@
-/** Ports of this machine for a test: one to listen on, and one where surely nobody answers. */
+/** Finds local ports for tests: one to listen on, and one that is guaranteed to refuse connections. */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server } from "node:net";
 
-/** A port nobody listens on right now. */
+/** Returns a port on which nothing is listening right now. */
 export async function freePort(): Promise<number> {
   const server = await listening();
   const { port } = server.address() as AddressInfo;
@@ -12,9 +12,9 @@ export async function freePort(): Promise<number> {
 }
 
 /**
- * A port of ours where nobody listens, and nobody else can: it is the near end of a connection.
- * It is bound by its number: one that the kernel chose may be given to the next client as its own,
- * who is then connected to himself.
+ * Reserves a port on which nothing can listen, by making it the local end of a connection. The port is bound
+ * explicitly, because the kernel may reuse a port that it chose itself for the next client, which would then connect to
+ * itself.
  */
 export async function deafPort(): Promise<{ port: number; free: () => void }> {
   const server = await listening();
@@ -25,7 +25,7 @@ export async function deafPort(): Promise<{ port: number; free: () => void }> {
     try {
       await once(socket, "connect");
     } catch (error) {
-      // somebody took it meanwhile
+      // Another process took the port in the meantime.
       if ((error as NodeJS.ErrnoException).code === "EADDRINUSE") continue;
       throw error;
     }

@@ -1,4 +1,4 @@
-/** Which programs the lab's hosts run: its own, or those that whoever starts it brings in a folder. */
+/** Selects the programs that the lab's hosts run: the lab's own, or those in the `--programs` folder. */
 import { createHash } from "node:crypto";
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
@@ -15,7 +15,7 @@ import { kubernetes, kubernetesFolder } from "./kubernetes.ts";
 export const etcdVersions = ["3.2.32", "3.2.21", "3.3.25", "3.4"] as const;
 export type EtcdVersion = (typeof etcdVersions)[number];
 
-/** Name in the folder of `--programs` → where a host has it; undefined: the host looks for it in the folder itself. */
+/** Maps each name in the `--programs` folder to its path on a host. Undefined means that it runs from the folder. */
 const replaceablePrograms = {
   openshift: undefined,
   hyperkube: undefined,
@@ -31,14 +31,11 @@ const replaceableNames = Object.keys(replaceablePrograms) as Program[];
 
 export interface Programs {
   readonly etcd: EtcdVersion;
-  /** Absolute path of a folder with programs that run in place of the lab's own. */
+  /** The absolute path of a folder with programs that replace the lab's own. */
   readonly folder?: string;
 }
 
-/**
- * The programs of a folder that the lab knows.
- * @throws Failed when there is none, or one that cannot be run
- */
+/** Lists the programs in the folder that the lab can use. Throws Failed if there is none, or one is not executable. */
 export function programsIn(folder: string): Program[] {
   const path = resolve(folder);
   if (!existsSync(path) || !statSync(path).isDirectory())
@@ -59,19 +56,18 @@ export function programsIn(folder: string): Program[] {
   return found;
 }
 
-/** The programs given by `--programs`, if any. @throws as `programsIn` does */
+/** Lists the programs given with `--programs`, if any. Throws like `programsIn`. */
 export const broughtPrograms = ({ folder }: Programs): Program[] => (folder === undefined ? [] : programsIn(folder));
 
-/** Whether `buildPrograms` has nothing to do. */
+/** Checks whether everything that `buildPrograms` builds is already there. */
 export const hasPrograms = (etcd: EtcdVersion | "3.2"): boolean =>
   existsSync(join(buildOutputs.openshift, "3.11")) &&
   (etcd === "3.2" ? hasOldEtcd("3.2.32") || hasOldEtcd("3.2.21") : !isOldEtcd(etcd) || hasOldEtcd(etcd));
 
 /**
- * The lab's own program and the etcd of that version, made now if they are missing.
- * @param etcd "3.2": whichever of these is there soonest
- * @returns the version that it is
- * @throws as `goBuild` and `installFromConda` do
+ * Builds the lab's wrapper program and the given etcd version, if they are missing.
+ * @param etcd "3.2" selects the 3.2 release that is available soonest
+ * @returns the exact etcd version
  */
 export async function buildPrograms(etcd: EtcdVersion | "3.2"): Promise<EtcdVersion> {
   const buildWrapper = () =>
@@ -91,7 +87,7 @@ export async function buildPrograms(etcd: EtcdVersion | "3.2"): Promise<EtcdVers
 
 const mayRunEtcd = (host: string): boolean => isMasterName(host) || host.startsWith("etcd-");
 
-/** The `-v` of podman that give a host its programs. */
+/** Returns the podman `-v` options that mount a host's programs. */
 export async function programVolumes(host: string, programs: Programs): Promise<string[]> {
   const { etcd, folder } = programs;
   const given = broughtPrograms(programs);
@@ -118,7 +114,7 @@ async function etcdVolumes(version: OldEtcd, given: readonly Program[]): Promise
     .map((name) => [join(folder, name), replaceablePrograms[name]]);
 }
 
-/** Tells one set of programs from another, for what is kept of a cluster that they made. */
+/** Returns a key that identifies a set of programs, for caching the cluster state that they produced. */
 export function programsKey({ etcd, folder }: Programs): string {
   if (folder === undefined) return `etcd${etcd}`;
   const files = programsIn(folder).map((name) => {
@@ -128,7 +124,7 @@ export function programsKey({ etcd, folder }: Programs): string {
   return `etcd${etcd}-${createHash("sha256").update(files.join("\n")).digest("hex").slice(0, 12)}`;
 }
 
-/** Asks a host for `program (where from): version`, one line each. */
+/** Returns a script that prints `program (origin): version` for each program of a host. */
 export function versionsScript(host: string, etcd: EtcdVersion): string {
   const member = ["etcd", etcdFrom(etcd), "/usr/bin/etcd --version"] as const;
   const ofKubernetes = kubernetes()?.from ?? "missing";

@@ -1,7 +1,7 @@
 /**
- * `node lab/record-etcd.ts VERSION [FOLDER]`: what etcdctl of a version answers, into
- * tests/fixtures/etcdctl/recorded/VERSION.json. Without a folder of its `etcd` and `etcdctl` they are built. Takes some
- * minutes.
+ * `node lab/record-etcd.ts VERSION [FOLDER]` records the output of that version's etcdctl in
+ * tests/fixtures/etcdctl/recorded/VERSION.json. Without a FOLDER that has `etcd` and `etcdctl`, it builds them. It
+ * takes a few minutes.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,9 +13,9 @@ import { isOldEtcd, oldEtcd } from "./etcd32.ts";
 import { type EtcdctlRecording, LoopbackEtcd, type MemberName } from "./loopback-etcd.ts";
 
 const allMembers: MemberName[] = ["m1", "m2", "m3"];
-/** First of the ports of a version: each may be recorded beside the others. */
+/** Each version has its own range of ports, so that several versions can be recorded concurrently. */
 const firstPort = (minor: number): number => 23_000 + 100 * minor;
-/** etcd counts a member as connected after 5 s only. */
+/** etcd counts a member as connected only after 5 s. */
 const connectedAfter = 6000;
 
 type Recordings = Record<string, EtcdctlRecording>;
@@ -25,7 +25,7 @@ interface Leadership {
   readonly ids: Readonly<Record<string, string>>;
 }
 
-/** `again`: the words of the second run, `once` for what must not be run twice. */
+/** Records one command. `again` has the arguments of the second run, or is `noSecondRun` if it must not be repeated. */
 type Note = (name: string, api: 2 | 3, words: string, at?: readonly MemberName[], again?: string) => void;
 const noSecondRun = "";
 const oneMember: readonly MemberName[] = ["m1"];
@@ -144,7 +144,7 @@ async function noteMemberDown(etcd: LoopbackEtcd, note: Note): Promise<void> {
   await sleep(connectedAfter);
 }
 
-/** Much of this waits for a time limit: one run is enough. */
+/** Many of these commands wait for a timeout, so they run only once. */
 function noteState(note: Note, what: string): void {
   note(`endpoint status, ${what}, json`, 3, "endpoint status -w json", allMembers, noSecondRun);
   note(`endpoint health, ${what}`, 3, "endpoint health", allMembers, noSecondRun);
@@ -180,7 +180,7 @@ async function noteNoSpace(etcd: LoopbackEtcd, note: Note): Promise<void> {
   note("member list, NOSPACE", 3, "member list");
 }
 
-/** Ids by name, hex, as the simple list has them. */
+/** Returns the hexadecimal member ids by name, as the plain `member list` shows them. */
 function idsOf(etcd: LoopbackEtcd): Record<string, string> {
   const members = parseMembers(etcd.record(3, ["member", "list"], oneMember).stdout);
   return Object.fromEntries(members.map(({ id, peerURLs: [peer = ""] }) => [nameAt(etcd, peer), id]));
@@ -188,7 +188,7 @@ function idsOf(etcd: LoopbackEtcd): Record<string, string> {
 const nameAt = (etcd: LoopbackEtcd, peer: string): string =>
   ([...allMembers, "m4"] as const).find((name) => etcd.peer(name) === peer) ?? peer;
 
-/** @throws Failed when no leader is known */
+/** @throws Failed if no leader is known */
 function leaderAndFollowers(etcd: LoopbackEtcd): Leadership {
   const ids = idsOf(etcd);
   const status = etcd.record(3, ["endpoint", "status", "-w", "json"], oneMember).stdout;

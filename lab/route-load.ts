@@ -1,4 +1,4 @@
-/** Clients of the application: requests through both load balancers and the routers, on ports 80 and 443. */
+/** Generates load on the application, through both load balancers and the routers, on ports 80 and 443. */
 import { type IncomingMessage, get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import { text } from "node:stream/consumers";
@@ -10,16 +10,16 @@ export interface RouteLoadResult {
   readonly requests: number;
   /** One line for each failed request, with its time, load balancer, port and cause. */
   readonly failed: readonly string[];
-  /** The number of answers by the Node of the router, and by that of the application's pod. */
+  /** The number of responses per Node, counting both the router's Node and the application pod's Node. */
   readonly answeredBy: Readonly<Record<string, number>>;
 }
 
 export interface RunningRouteLoad {
-  /** Waits for the requests under way, and tells what became of all. */
+  /** Waits for the requests in flight, and returns the results. */
   stop(): Promise<RouteLoadResult>;
 }
 
-/** Each load balancer with each of its ports for the routers. */
+/** Every combination of a load balancer and a router port. */
 export const routeEntrances: readonly { readonly balancer: string; readonly port: 80 | 443 }[] = [
   "lb-0",
   "lb-1",

@@ -1,4 +1,4 @@
-/** One more master, as openshift-ansible's scale-up of masters (without `[lb]`) and then that of etcd leave it. */
+/** Adds a master in the same way as openshift-ansible's master scale-up (without `[lb]`) and etcd scale-up. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed } from "../tools/command.ts";
@@ -50,7 +50,7 @@ async function membersSeenBy(host: string): Promise<Member[]> {
     .toSorted((left, right) => left.name.localeCompare(right.name));
 }
 
-/** A master-config.yaml with this masterCount, and with what `change` makes of its etcdClientInfo.urls. */
+/** Sets masterCount in a master-config.yaml, and applies `change` to its etcdClientInfo.urls. */
 function scaledConfig(text: string, masterCount: number, change: (urls: string[]) => string[]): string {
   const list = /^(etcdClientInfo:\n(?: .*\n)*? +urls:\n)((?:( +- ).*\n)+)/m;
   if (!list.test(text)) throw new Failed(`${configOfMaster} has no list etcdClientInfo.urls.`);
@@ -70,7 +70,7 @@ function scaledConfig(text: string, masterCount: number, change: (urls: string[]
     .replace(/^( +masterCount:).*/m, `$1 ${masterCount}`);
 }
 
-/** Fits the new host's tree to a cluster that runs already, with these members. */
+/** Adapts the new host's file tree so that it joins a running cluster with these members. */
 function fitTree(tree: string, members: readonly Member[], own: Member, masterCount: number): void {
   const all = [...members, own];
   const cluster = all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
@@ -79,7 +79,7 @@ function fitTree(tree: string, members: readonly Member[], own: Member, masterCo
       .replace(/^(ETCD_INITIAL_CLUSTER=).*/m, `$1${cluster}`)
       .replace(/^(ETCD_INITIAL_CLUSTER_STATE=).*/m, "$1existing"),
   );
-  // flannel is set up with the node, before the host has a member
+  // The playbooks set up flannel before the host joins etcd, so its own member is not listed.
   editLabFile(join(tree, "etc/sysconfig/flanneld"), (text) =>
     text.replace(/^(FLANNEL_ETCD_ENDPOINTS=).*/m, `$1${members.map(({ name }) => memberUrl(name)).join()}`),
   );
@@ -102,10 +102,10 @@ const untilApiIsReady = (host: string): Promise<void> =>
     return (await runInHost(host, 'curl -sk --max-time 3 "$1"', url)).trim() === "ok";
   });
 
-/** Restarts the API more than a second after its configuration was written, so that whole seconds tell the order. */
+/** Restarts the API over a second after its configuration was written, so timestamps in seconds show the order. */
 async function restartApi(host: string): Promise<void> {
   await runInHost(host, 'until [ "$(date +%s)" -ge $(($(stat -c %Y "$1") + 2)) ]; do sleep 0.2; done', configOfMaster);
-  // a master on a new machine need not have the script
+  // A master on a new machine may lack the script, so send its text.
   await runInHost(host, readFileSync(join(import.meta.dirname, "files/master-restart"), "utf8"), "api");
   await untilApiIsReady(host);
   await untilBalancersSee(host, "UP");
@@ -123,7 +123,7 @@ async function untilClusterHas(added: string, masters: readonly string[]): Promi
   });
 }
 
-/** What the administrator's own files need of a new master: its host key, and its lines in the inventory. */
+/** Adds a new master to the administrator's known_hosts and inventory. */
 function introduceMaster(host: string): void {
   const name = qualifiedName(host);
   appendFileSync(stackFiles.knownHosts, knownHostsText({ [host]: addressOf(host) }));
@@ -133,9 +133,9 @@ function introduceMaster(host: string): void {
 }
 
 /**
- * Adds the next master to the running lab, with a member of etcd; load balancers and stacks are not told.
- * @returns its short name
- * @throws Failed when the lab has a shape, has had seven masters, or does not run
+ * Adds the next master and its etcd member to the running lab. Load balancers and stacks are not updated.
+ * @returns the new master's short name
+ * @throws Failed if the lab has a non-default shape, has already had seven masters, or is not running
  */
 export async function scaleUpMaster(): Promise<string> {
   const kind = labKindOf(savedOptions());
@@ -161,7 +161,7 @@ export async function scaleUpMaster(): Promise<string> {
   const trees = join(stateFolder, added, "trees");
   await writeTrees(trees, hosts, kind);
   fitTree(join(trees, added), members, own, masterCount);
-  // appended, since static pods have this very file mounted
+  // Append instead of replacing the file, because static pods have it mounted.
   await Promise.all(running.map((host) => runInHost(host, 'echo "$1" >>/etc/hosts', `${address} ${name} ${added}`)));
   writeFileSync(join(trees, added, "etc/hosts"), await runInHost(through, "cat /etc/hosts"));
   saveMastersSoFar(count + 1);

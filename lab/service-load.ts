@@ -1,7 +1,6 @@
 /**
- * Clients of the API inside the cluster: new connections to the addresses of the `kubernetes` service, one as likely as
- * another, as a node's proxy sends its pods there. Such a client is refused while the service names an API that does
- * not answer.
+ * Simulates API clients inside the cluster. Each opens a new connection to a random address of the `kubernetes`
+ * Service, as a node's proxy does for pods. The connection is refused if the Service lists an API server that is down.
  */
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -13,7 +12,7 @@ import { buildOutputs } from "./cluster.ts";
 export interface ServiceLoadResult {
   readonly requests: number;
   readonly failed: readonly string[];
-  /** The failures that a stopped API which was still listed does not explain. */
+  /** The failures that were not caused by a stopped API server that was still listed. */
   readonly unexplained: readonly string[];
 }
 
@@ -30,8 +29,8 @@ interface Failure {
 }
 
 /**
- * On a busy machine the new API may start before the second withdrawal. It opens its port long before it serves, so a
- * connection waits, and it answers 403 until it has loaded its roles.
+ * On a busy machine, the new API server may start before its address is withdrawn for the second time. It opens its
+ * port long before it serves, so connections time out, and it responds with 403 until it has loaded its roles.
  */
 const apiDownCodes = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "ETIMEDOUT", "403"];
 
@@ -39,8 +38,9 @@ const apiDownCodes = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "ETIMEDOUT", "403"]
 const timeoutSeconds = 60;
 
 /**
- * A running API lists itself again every 10 s, so it may be listed when it stops, until the second withdrawal. Each API
- * stops once. So its failures are those of an API that is down, all within one listing, and that listing has ended.
+ * A running API server lists itself again every 10 s, so it may still be listed after it stops, until the second
+ * withdrawal. Each API server stops once. A failure is therefore expected only if it indicates a server that is down,
+ * all failures of that address fall within one listing, and that listing has ended.
  */
 function findUnexplained(failures: readonly Failure[], current: readonly Listing[]): Failure[] {
   return failures.filter(({ listing, isApiDown }) => {
@@ -52,7 +52,7 @@ function findUnexplained(failures: readonly Failure[], current: readonly Listing
 const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
 
 /**
- * @param through where the service's addresses are watched
+ * @param through the address of the API through which the Service's endpoints are watched
  * @param every milliseconds between two connections
  */
 export async function startServiceLoad(through: string, every = 100): Promise<{ stop(): Promise<ServiceLoadResult> }> {
@@ -72,7 +72,7 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
     const path = "/api/v1/namespaces/default/endpoints?watch=true&fieldSelector=metadata.name%3Dkubernetes";
     const asked = request({ ...common, ...admin, host: through, path }, (answer: IncomingMessage) => {
       const lines = createInterface({ input: answer });
-      // it tells the errors of its stream once more
+      // readline re-emits the errors of its input stream.
       lines.on("error", () => undefined);
       lines.on("line", (line) => {
         const found = addressesIn(line);
@@ -131,7 +131,7 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
   };
 }
 
-/** Undefined for a line that was cut off, as an API that ends leaves it, and for its word that the watch is over. */
+/** Returns undefined for a line that a stopping API server cut off, and for the ERROR event that ends a watch. */
 function addressesIn(event: string): string[] | undefined {
   try {
     const { type, object } = JSON.parse(event) as {

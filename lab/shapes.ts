@@ -1,6 +1,4 @@
-/**
- * How real clusters differ from the stock one: each shape changes what `hosts.sh` writes, and any of them go together.
- */
+/** A shape is a variation of the default cluster. It changes what `hosts.sh` writes. Shapes can be combined. */
 import { Failed } from "../tools/command.ts";
 
 export const labShapes = [
@@ -14,7 +12,7 @@ export const labShapes = [
 ] as const;
 export type Shape = (typeof labShapes)[number];
 
-/** @param text `port-443,short-names`; empty: the stock shape */
+/** @param text a list such as `port-443,short-names`, or "" for the default cluster */
 export const shapesIn = (text: string): Shape[] =>
   text
     .split(",")
@@ -27,11 +25,11 @@ export const shapesIn = (text: string): Shape[] =>
     })
     .toSorted();
 
-/** The hosts that run etcd: every master, four hosts of its own, or two masters and another host. */
+/** Returns the hosts that run etcd: all masters, four dedicated hosts, or two masters and one dedicated host. */
 export const etcdHostsFor = (masters: readonly string[], some: readonly Shape[]): string[] => {
   if (some.includes("etcd-apart")) return ["etcd-0", "etcd-1", "etcd-2", "etcd-3"];
   return some.includes("etcd-mixed") ? [...masters.slice(0, 2), "etcd-2"] : [...masters];
 };
 
-/** Where the API answers, on masters and load balancers. */
+/** Returns the API's port on the masters and the load balancers. */
 export const labApiPort = (some: readonly Shape[]): number => (some.includes("port-443") ? 443 : 8443);

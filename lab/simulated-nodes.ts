@@ -1,4 +1,4 @@
-/** Stands in for kubelets: their Nodes stay Ready, pods that are bound to them run, and deleted pods end. */
+/** Simulates kubelets: their Nodes stay Ready, pods that are bound to them run, and deleted pods terminate. */
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type LabPodObject, askLabApi, hasReadyCondition, openLabApi } from "./cluster-api.ts";
@@ -10,11 +10,11 @@ export interface SimulatedNode {
 }
 
 export interface NodeSimulator {
-  /** Ends the heartbeats; the controllers mark the Nodes as not ready 40 s later. */
+  /** Stops the heartbeats. The controllers mark the Nodes as not ready 40 s later. */
   stop(): Promise<void>;
 }
 
-/** The label whose value, `real` or `simulated`, tells a worker node's kind of kubelet. */
+/** The label that shows whether a worker node's kubelet is `real` or `simulated`. */
 export const kubeletLabel = "lab.example.com/kubelet";
 
 const watchSeconds = 15;
@@ -46,7 +46,7 @@ export async function registerSimulatedNode({ name, address, machineId }: Simula
   });
 }
 
-/** A patch fails for a Node that was deleted, and so never brings it back. */
+/** Uses a patch, which fails for a deleted Node and therefore never recreates it. */
 const sendHeartbeat = (node: string): Promise<unknown> =>
   askLabApi("PATCH", `/api/v1/nodes/${node}/status`, { status: { conditions: [readyCondition()] } });
 
@@ -71,7 +71,7 @@ async function tendPod(pod: LabPodObject): Promise<void> {
   });
 }
 
-/** Each watch begins with all pods, which repeats whatever failed during the one before. */
+/** Each watch starts by listing all pods, which retries whatever failed during the previous watch. */
 async function watchPods(nodes: readonly string[], stopped: AbortSignal): Promise<void> {
   const signal = AbortSignal.any([stopped, AbortSignal.timeout((watchSeconds + 5) * 1000)]);
   const events = await openLabApi("GET", `/api/v1/pods?watch=true&timeoutSeconds=${watchSeconds}`, signal);
@@ -83,8 +83,8 @@ async function watchPods(nodes: readonly string[], stopped: AbortSignal): Promis
 }
 
 /**
- * Simulates the kubelets of those of these Nodes that exist; it outlasts an API that is away, and creates nothing.
- * @param heartbeatSeconds the time between two heartbeats of a Node, which must be less than the controllers' 40 s
+ * Simulates the kubelets of these Nodes, if they exist. It survives API outages, and creates no objects.
+ * @param heartbeatSeconds the interval between a Node's heartbeats, which must be less than the controllers' 40 s
  */
 export function simulateKubelets(nodes: readonly string[], heartbeatSeconds = 10): NodeSimulator {
   const stopping = new AbortController();
@@ -92,7 +92,7 @@ export function simulateKubelets(nodes: readonly string[], heartbeatSeconds = 10
   const pause = (milliseconds: number): Promise<void> =>
     sleep(milliseconds, undefined, { signal }).catch(() => undefined);
   const beat = async (): Promise<void> => {
-    // heartbeats are spread over the time, so that they share a connection
+    // The heartbeats are spread out evenly, so that they share a connection.
     for (let turn = 0; !signal.aborted; turn += 1) {
       void sendHeartbeat(nodes[turn % nodes.length] ?? "").catch(() => undefined);
       await pause((heartbeatSeconds * 1000) / nodes.length);

@@ -1,6 +1,4 @@
-/**
- * The stack `lab`: its configuration, key, known_hosts, inventory and state, in a git-ignored folder of the checkout.
- */
+/** Writes the `lab` stack's configuration, key, known_hosts, inventory and state to a git-ignored folder. */
 import {
   chmodSync,
   copyFileSync,
@@ -29,7 +27,7 @@ import type { LabKind } from "./golden.ts";
 import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
 
-/** Files of the stack; every path is absolute. */
+/** The absolute paths of the stack's files. */
 export const stackFiles = {
   config: join(workFolder, "Pulumi.lab.yaml"),
   key: join(workFolder, "id_ed25519"),
@@ -41,21 +39,21 @@ export const stackFiles = {
 } as const;
 
 export interface LabOptions {
-  /** 3 to 7 masters. */
+  /** The number of masters, from 3 to 7. */
   masters: number;
-  /** Seconds that an ending API has for what it was asked; 3.11 gives none, which is the default. */
+  /** The seconds that a stopping API server has to finish its requests. The default is 0, as in 3.11. */
   grace?: number;
-  /** Default: 3.2.32, as OpenShift 3.11 has it. */
+  /** The default is 3.2.32, as in OpenShift 3.11. */
   etcd?: EtcdVersion;
-  /** How it differs from a stock cluster. */
+  /** How the cluster differs from a default one. */
   shape?: readonly Shape[];
-  /** A folder with programs that run in place of the lab's own. */
+  /** A folder with programs that replace the lab's own. */
   programs?: string;
 }
 const optionsFile = join(workFolder, "lab.json");
 const mastersFile = join(workFolder, "masters-so-far");
 
-/** What the running lab was started with. */
+/** Returns the options that the running lab was started with. */
 export function savedOptions(): LabOptions {
   if (!existsSync(optionsFile)) return { masters: 4 };
   return JSON.parse(readFileSync(optionsFile, "utf8")) as LabOptions;
@@ -63,7 +61,7 @@ export function savedOptions(): LabOptions {
 
 export const saveLabOptions = (options: LabOptions): void => writeFileSync(optionsFile, JSON.stringify(options));
 
-/** @throws Failed when the folder of programs is none */
+/** @throws Failed if `programs` is not a valid folder of programs */
 function programsOf({ etcd = "3.2.32", programs }: LabOptions): Programs {
   if (programs === undefined) return { etcd };
   programsIn(programs);
@@ -75,16 +73,16 @@ export const labKindOf = (options: LabOptions): LabKind => {
   return { grace, shape, programs: programsOf(options) };
 };
 
-/** The hosts that the lab was started with, and the masters added since; lost and retired ones too. */
+/** Returns the lab's initial hosts and the masters added since, including lost and retired ones. */
 export function labHostsSoFar(): LabHosts {
   const { masters, shape } = savedOptions();
   return labHosts(existsSync(mastersFile) ? Number(readFileSync(mastersFile, "utf8")) : masters, shape);
 }
 
-/** Notes how many masters the lab has had, until it is reset. */
+/** Records how many masters the lab has had since its last reset. */
 export const saveMastersSoFar = (masters: number): void => writeFileSync(mastersFile, String(masters));
 
-/** Writes the stack anew, as it is before the first `pulumi up`: what an earlier run left is gone. */
+/** Recreates the stack as it is before the first `pulumi up`, and deletes what an earlier run left. */
 export function writeStack(hosts: LabHosts, shape: readonly Shape[] = []): void {
   rmSync(workFolder, { recursive: true, force: true });
   mkdirSync(stackFiles.state, { recursive: true, mode: 0o700 });
@@ -106,7 +104,7 @@ export const knownHostsText = (hosts: LabHosts): string =>
     .map(([host, address]) => knownHostLine(host, address, join(buildOutputs.pki, `hostkey-${host}.pub`)))
     .join("");
 
-/** A host's line of known_hosts, for the public key in `keyFile`. */
+/** Returns a host's known_hosts line for the public key in `keyFile`. */
 export function knownHostLine(host: string, address: string, keyFile: string): string {
   const [type, key] = readFileSync(keyFile, "utf8").split(" ");
   return `${qualifiedName(host)},${host},${address} ${type ?? ""} ${key ?? ""}\n`;
@@ -115,7 +113,7 @@ export function knownHostLine(host: string, address: string, keyFile: string): s
 export const editLabFile = (path: string, change: (text: string) => string): void =>
   writeFileSync(path, change(readFileSync(path, "utf8")));
 
-/** The inventory with `line` after the last host of a group. */
+/** Inserts `line` after the last host of a group in the inventory. */
 export function withLineInGroup(inventory: string, group: string, line: string): string {
   const lines = inventory.split("\n");
   const start = lines.indexOf(`[${group}]`);
@@ -165,7 +163,7 @@ ${hostNamesWhere(hosts, (host) => host.startsWith("node-"))
 `;
 }
 
-/** Hosts by names of the inventory alone, as people have them where the Nodes' names are short. */
+/** Replaces the masters' names with aliases that exist only in the inventory, as is common with short Node names. */
 const withAliases = (text: string): string =>
   text
     .replace(/^master-\[0:(\d)\]\.example\.com$/m, (_line, last: string) =>
@@ -176,7 +174,7 @@ const withAliases = (text: string): string =>
       return `ocp-m${n}${more === "" ? ` ansible_host=${address} openshift_kubelet_name_override=master-${n}` : more}`;
     });
 
-/** The vendor's form, with what real inventories have: comments, ranges, variables on the line. */
+/** Follows the vendor's example, plus what real inventories have: comments, ranges and inline variables. */
 export function labInventory(hosts: LabHosts, shape: readonly Shape[] = []): string {
   const masters = hostNamesWhere(hosts, isMasterName);
   const members = etcdHostsIn(hosts, shape);

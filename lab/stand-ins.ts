@@ -1,4 +1,4 @@
-/** Gives running hosts of the lab stand-ins for OpenShift SDN, firewalld, SELinux, NetworkManager and other services. */
+/** Installs fakes of OpenShift SDN, firewalld, SELinux, NetworkManager and other services on running lab hosts. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runInHost, untilLabHas } from "./hosts.ts";
@@ -8,7 +8,7 @@ export const readStandIn = (name: string): string => readFileSync(join(import.me
 const installProgram = (host: string, name: string): Promise<string> =>
   runInHost(host, 'printf %s "$2" >"/usr/local/bin/$1"; chmod 755 "/usr/local/bin/$1"', name, readStandIn(name));
 
-/** The time of master-config.yaml is kept, so that its API does not count as outdated. */
+/** The script preserves the mtime of master-config.yaml, so that the API server does not appear to need a restart. */
 const sdnHostScript = `for name in node sandbox; do ctr -n k8s.io images tag --force localhost/lab/pod:v1 localhost/lab/$name:v1; done
 config=/etc/origin/master/master-config.yaml time=$(stat -c %y /etc/origin/master/master-config.yaml)
 sed -i 's|networkPluginName: cni|networkPluginName: redhat/openshift-ovs-subnet|' $config; touch -d "$time" $config
@@ -21,7 +21,7 @@ ExecStartPre=/bin/sh -c 'mkdir -p /run/lab-sdn; { ls /etc/cni/net.d/80-* /etc/or
 X
 systemctl daemon-reload; systemctl restart origin-node`;
 
-/** These masters get the SDN, and a docker that knows their images' digests. Returns when their networks work. */
+/** Gives these masters the fake SDN, and a fake docker that knows image digests. Waits until their networks work. */
 export async function addSdn(masters: readonly [string, ...string[]]): Promise<void> {
   await Promise.all(
     masters.map(async (host) => {
@@ -37,7 +37,7 @@ export async function addSdn(masters: readonly [string, ...string[]]): Promise<v
     });
 }
 
-/** The host's next `sdn` pod takes so many seconds to set up its network. Its log begins again. */
+/** Delays the network setup of the host's next `sdn` pod by this many seconds, and clears its log. */
 export async function delaySdn(host: string, seconds: number): Promise<void> {
   await runInHost(host, 'mkdir -p /run/lab-sdn; echo "$1" >/run/lab-sdn/delay; : >/run/lab-sdn/log', String(seconds));
 }
@@ -50,13 +50,13 @@ for name in tuned iscsid multipathd; do unit $name /bin/true /bin/true; done
 systemctl daemon-reload; systemctl start firewalld NetworkManager
 sysctl -qw net.ipv4.ip_forward=0`;
 
-/** A new machine gets these services as their packages leave them. Its firewall blocks all of a master's ports. */
+/** Installs these services with their package defaults on a new machine. Its firewall blocks all master ports. */
 export async function addHostServices(host: string): Promise<void> {
   for (const name of ["firewall-cmd", "sebool", "lab-network-manager"]) await installProgram(host, name);
   await runInHost(host, servicesScript);
 }
 
-/** The lab has no DNS server, so the dispatcher's script makes the cluster's name resolve through /etc/hosts. */
+/** The lab has no DNS server, so the dispatcher script makes the cluster's name resolve through /etc/hosts. */
 const settingsScript = `put() { mkdir -p "$(dirname "$1")"; printf '%s\\n' "\${@:2}" >"$1"; }
 put /etc/firewalld/zones/public.xml '<zone>' "$(printf '<port protocol="tcp" port="%s"/>' "$@")" '</zone>'
 put /etc/sysctl.d/99-openshift.conf net.ipv4.ip_forward=1
@@ -67,7 +67,7 @@ script=/etc/NetworkManager/dispatcher.d/99-origin-dns.sh
 put $script '#!/bin/sh' 'grep -q cluster.local /etc/hosts || echo 172.30.0.1 kubernetes.default.svc.cluster.local >>/etc/hosts'
 chmod 755 $script; $script eth0 up`;
 
-/** A master gets the files that openshift-ansible writes for those services. @param ports open in its firewall */
+/** Writes the files that openshift-ansible creates for those services, and opens `ports` in the firewall's zone. */
 export async function addHostSettings(host: string, ports: readonly number[]): Promise<void> {
   await runInHost(host, settingsScript, ...ports.map(String));
 }

@@ -1,16 +1,15 @@
-/** The pace of one client of the lab's loads. */
+/** Paces the requests of one client of the lab's load generators. */
 
 /**
- * Requests that one client may have under way. Under a limit for all clients together the slowest server collects them
- * all, and on a busy machine its queue of handshakes then outlasts the timeout.
+ * The limit on requests in flight for each client. With one shared limit, all requests would pile up at the slowest
+ * server, and on a busy machine its queue of handshakes would exceed the timeout.
  */
 export const mostUnderWay = 3;
 
 /**
- * Asks at the clock's rate, as far as answers come: a timer that comes late makes up for it, and a turn that finds the
- * client busy is left out.
- * @param ask counts its own failures, and does not reject
- * @returns the end of it, which waits for what is under way
+ * Sends requests at a fixed rate. A late timer catches up, and a request is skipped if the client is at its limit.
+ * @param send counts its own failures, and never rejects
+ * @returns a function that stops the client and waits for the requests in flight
  */
 export function askSteadily(milliseconds: number, ask: () => Promise<void>): () => Promise<void> {
   const begun = Date.now();

@@ -1,4 +1,4 @@
-/** An S3-compatible store on this machine, as a team has one for the state of its stacks. */
+/** Runs a local S3-compatible store, like the one in which a team keeps the state of its stacks. */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -11,12 +11,12 @@ const bucket = "masters";
 const storeProgram = "versitygw";
 
 export interface Store {
-  /** What pulumi needs to keep its state there. */
+  /** The environment variables that make pulumi keep its state in this store. */
   readonly env: Readonly<Record<string, string>>;
   stop(): Promise<void>;
 }
 
-/** Built the first time, started, and answering. @throws as `goBuild` does */
+/** Builds the store if necessary, starts it, and waits until it responds. */
 export async function startStore(): Promise<Store> {
   const bin = await goBuild({
     modules: join(import.meta.dirname, "modules/store"),
@@ -49,7 +49,7 @@ export async function startStore(): Promise<Store> {
   };
 }
 
-/** It answers HTTP. A connection alone proves nothing: a client can get connected to its own port. */
+/** Waits for an HTTP response. A TCP connection is not enough, because a client can connect to its own port. */
 async function answering(port: number, isThere: () => boolean): Promise<void> {
   while (isThere()) {
     const answer = await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** What runs on the worker nodes: the router of 3.11, an application behind it, and pods for the simulated nodes. */
+/** The workloads on the worker nodes: a 3.11-style router, an application behind it, and pods for simulated nodes. */
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { runCommand } from "../tools/command.ts";
@@ -21,7 +21,7 @@ const image = "localhost/lab/web:v1";
 const budgetPath = "/apis/policy/v1/namespaces/shop/poddisruptionbudgets/shop";
 const shopReplicas = 2;
 
-/** Returns the archive of the image of router and application, which is made once a machine. */
+/** Returns the image archive for the router and the application. It is built once per machine. */
 export async function makeWebImage(): Promise<string> {
   const archive = join(buildOutputs.web, "image.tar");
   if (existsSync(archive)) return archive;
@@ -101,7 +101,7 @@ spec:
           timeoutSeconds: 10
 `;
 
-/** A Deployment whose pods prefer a node each, and may share one. */
+/** Defines a Deployment whose pods prefer separate nodes, but may share one. */
 const deploymentManifest = (name: string, replicas: number, kubelet: string, container: string): string => `
 apiVersion: apps/v1
 kind: Deployment
@@ -146,7 +146,7 @@ metadata: { name: shop, namespace: shop }
 spec: { minAvailable: ${shopReplicas - 1}, selector: { matchLabels: { app: shop } } }
 `;
 
-/** The Nodes of a workload's pods that are Ready and not being deleted, sorted, once for each pod. */
+/** Returns the sorted Node names of a workload's Ready pods, one entry per pod. Terminating pods are ignored. */
 export async function nodesServing(workload: LabWorkload): Promise<string[]> {
   const { namespace, label } = labWorkloads[workload];
   return (await listLabPods(namespace, label))
@@ -155,7 +155,7 @@ export async function nodesServing(workload: LabWorkload): Promise<string[]> {
     .toSorted();
 }
 
-/** Waits until the workload's Ready pods are on exactly these hosts, each named once for each of its pods. */
+/** Waits until the workload's Ready pods run on exactly these hosts. List a host once for each of its pods. */
 export function untilServedBy(workload: LabWorkload, hosts: readonly string[]): Promise<void> {
   const wanted = hosts.map(qualifiedName).toSorted().join();
   return untilLabHas(
@@ -164,7 +164,7 @@ export function untilServedBy(workload: LabWorkload, hosts: readonly string[]): 
   );
 }
 
-/** Creates the workloads, and waits until each of their nodes has its pod; the nodes must be schedulable. */
+/** Creates the workloads, and waits until each of their nodes has its pod. The nodes must be schedulable. */
 export async function deployWorkloads(): Promise<void> {
   const simulated = Object.keys(simulatedNodeHosts);
   const manifests = [
@@ -198,8 +198,8 @@ async function setBudget(disruptions: 0 | 1): Promise<void> {
   });
 }
 
-/** Makes the application's budget allow no disruption, and waits until its status shows that. */
+/** Makes the application's PDB allow no disruption, and waits until its status shows that. */
 export const allowNoDisruption = (): Promise<void> => setBudget(0);
 
-/** Makes the application's budget allow one disruption, and waits until its status shows that. */
+/** Makes the application's PDB allow one disruption, and waits until its status shows that. */
 export const allowOneDisruption = (): Promise<void> => setBudget(1);

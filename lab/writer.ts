@@ -1,33 +1,32 @@
 /**
- * Clients that write to etcd all the time, each through one member after the other: a key is written until some member
- * has acknowledged it. Whether what was acknowledged is still there is read back at the end.
+ * Runs clients that write to etcd continuously. A failed write is retried through the next member until one
+ * acknowledges it. At the end, all acknowledged writes are read back.
  */
 import type { ClientHttp2Session } from "node:http2";
 import { connectToEtcd, putKey, readKeys } from "./etcd-grpc.ts";
 
 export interface WriteResult {
   readonly acknowledged: number;
-  /** Keys that were acknowledged, and are not in etcd any more or have another value. */
+  /** Keys whose write was acknowledged, but which are now missing or have another value. */
   readonly lost: readonly string[];
-  /** Tries that failed; their keys were written again through the next member. */
+  /** The number of failed attempts. Each was retried through the next member. */
   readonly failed: number;
   readonly perSecond: number;
-  /** Milliseconds from the first try of a key to its acknowledgement. */
+  /** The longest time, in milliseconds, from the first attempt to write a key to its acknowledgement. */
   readonly slowest: number;
 }
 
 export interface EtcdWriter {
-  /** Ends the writing, and reads back what was acknowledged from the member at `address`. */
+  /** Stops writing, and reads the acknowledged keys back from the member at `address`. */
   stop(address: string): Promise<WriteResult>;
 }
 
 const prefix = "/openshift-masters-lab/written/";
 
 /**
- * Starts writing.
- * @param addresses of members, those that leave among them
- * @param clients how many writes are under way at the same time
- * @param pause milliseconds of each client between two writes
+ * @param addresses the members' addresses, including those of the leaving members
+ * @param clients the number of concurrent writers
+ * @param pause the milliseconds that each client waits between writes
  */
 export function startWriter(addresses: readonly string[], clients = 4, pause = 30): EtcdWriter {
   const acknowledged = new Map<string, string>();
@@ -80,7 +79,7 @@ export function startWriter(addresses: readonly string[], clients = 4, pause = 3
 
 const pauseOf = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
-/** All that was written, a page after the other: an answer has a limit. */
+/** Reads all written keys page by page, because the size of a response is limited. */
 async function readWrittenKeys(address: string): Promise<Map<string, string>> {
   const session = connectToEtcd(address);
   const page = 2000;
@@ -97,7 +96,6 @@ async function readWrittenKeys(address: string): Promise<Map<string, string>> {
   }
 }
 
-/** One line for people. */
 export const writtenInWords = (written: WriteResult): string =>
   `${written.acknowledged} writes acknowledged (${written.perSecond.toFixed(0)}/s), ${written.lost.length} lost, ` +
   `${written.failed} tries failed and were made again, slowest ${written.slowest} ms`;

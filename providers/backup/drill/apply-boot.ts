@@ -94,7 +94,7 @@ function requireMemory(need: number): void {
     );
 }
 
-/** Returns a timeout of `baseSeconds`, plus one second for every 5 MiB of the file. */
+/** Returns a timeout of `base` seconds, plus one second for every 5 MiB of the file. */
 const secondsFor = (least: number, { bytes }: ProvedBackup): number => least + Math.ceil(bytes / (5 * mebibyte));
 
 /** Runs a script and returns its output. @throws Refusal with the last lines of output if the script fails */

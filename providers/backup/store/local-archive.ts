@@ -90,7 +90,7 @@ export function manifestPath(archive: string): string {
   return `${archive}.json`;
 }
 
-/** Writes a manifest atomically. `beforeRename` runs before it appears, as a manifest marks its archive complete. */
+/** Writes a manifest atomically. `onWritten` runs before it appears, as a manifest marks its archive complete. */
 export async function writeManifest(archive: string, content: object, before: () => Promise<void>): Promise<void> {
   const path = manifestPath(archive);
   const part = `${path}.part`;

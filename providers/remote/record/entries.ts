@@ -186,7 +186,7 @@ export function maskedReason(text: string): string {
   return beginningAndEnd(maskLine(first.slice(0, longestLine)), 500, " … ");
 }
 
-/** Shortens a text that exceeds `maxLength` characters by omitting its middle. */
+/** Shortens a text that exceeds `max` characters by omitting its middle. */
 export function beginningAndEnd(text: string, most: number, between?: string): string {
   if (text.length <= most) return text;
   const mark = between ?? `\n… ${text.length - most} characters left out …\n`;

@@ -1,7 +1,4 @@
-/**
- * The manual against the program: what it links to, and the scripts, configuration keys, risks and words of refusals
- * that it names, are there.
- */
+/** Checks that the links, scripts, configuration keys, risks and quoted refusals in the manual exist. */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -15,7 +12,7 @@ import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
 
 const documentsRoot = join(import.meta.dirname, "..");
 const read = (path: string): string => readFileSync(join(documentsRoot, path), "utf8");
-/** What administrators read. */
+/** The pages for administrators. */
 const manualPages = ["README.md", ...globSync("docs/*.md", { cwd: documentsRoot }).sort()];
 const pages = [
   ...manualPages,
@@ -27,10 +24,10 @@ const pages = [
   "simulator/README.md",
 ];
 
-/** Without blocks of code. */
+/** Removes the code blocks from a page. */
 const proseOf = (page: string): string => page.replace(/^(`{3,})[^]*?^\1$/gm, "");
 
-/** The anchors of its headings, as GitHub makes them. */
+/** Returns the anchors that GitHub generates for the page's headings. */
 function anchorsOnPage(page: string): Set<string> {
   const anchors = new Set<string>();
   for (const [, title = ""] of proseOf(page).matchAll(/^#{1,6} (.+)$/gm)) {
@@ -45,24 +42,24 @@ function anchorsOnPage(page: string): Set<string> {
   return anchors;
 }
 
-/** Whether `path#anchor` is there, seen from a folder of the repository; the page itself without a path. */
+/** Checks that the link `path#anchor` resolves from this page. Without a path, it refers to the page itself. */
 function leads(link: string, page: string): boolean {
   const [path = "", anchor] = link.split("#");
   const target = path === "" ? page : join(dirname(page), path);
   return existsSync(join(documentsRoot, target)) && (anchor === undefined || anchorsOnPage(read(target)).has(anchor));
 }
 
-/** What is in the first cells of tables: `| this | … |`. */
+/** Returns the first cell of each table row. */
 const firstCells = (text: string): string[] => [...text.matchAll(/^\| (.*?[^\\]) +\|/gm)].map(([, cell = ""]) => cell);
 const codeIn = (text: string): string[] => [...text.matchAll(/`([^`]+)`/g)].map(([, code = ""]) => code);
 
-/** From a heading of the second level to the next one. */
+/** Returns the text from a second-level heading to the next one. */
 function sectionOf(page: string, title: string): string {
   const [, text] = page.split(new RegExp(`^## ${title}$`, "m"));
   return text?.split(/^## /m)[0] ?? assert.fail(`there is no section "${title}"`);
 }
 
-test("anchors are GitHub's", () => {
+test("anchors are generated as on GitHub", () => {
   const page = "# etcd's CA\n```sh\n# no heading\n```\n## The first `up`, 5→3\n## etcd's CA\n";
   assert.deepEqual([...anchorsOnPage(page)], ["etcds-ca", "the-first-up-53", "etcds-ca-1"]);
 });
@@ -71,8 +68,8 @@ test("README is short", () => {
   assert.ok(read("README.md").trimEnd().split("\n").length <= 150);
 });
 
-test("the package's story types every command of the manual", () => {
-  // the blocks of these two are run as they stand
+test("the package's lab test runs every command in the manual", () => {
+  // The code blocks of these two pages are run verbatim by other tests.
   const texts = manualPages.map((page) =>
     ["docs/restore.md", "docs/team.md"].includes(page)
       ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
@@ -91,12 +88,12 @@ test("the manual has one way to type a command", () => {
   const scripts = manualPages.flatMap((page) => read(page).match(/npm run (?:-s )?[a-z][\w:]*/g) ?? []);
   assert.deepEqual(
     scripts.filter((script) => !/ (?:demo|test:all|test:lab|bench(?::\w+)?)$/.test(script)),
-    // the sentence that says what stands for it in a checkout
+    // One sentence explains what to type instead in a checkout.
     ["npm run pulumi"],
   );
 });
 
-test("every place that a refusal or a help points to is there, and comes with the package", () => {
+test("every page that a refusal or a help text links to exists, and ships with the package", () => {
   const { files } = JSON.parse(read("package.json")) as { files: string[] };
   const helps = Object.values(helpByName).map(({ manual }) => manual);
   const places: ManualPlace[] = [...Object.values(manualPlaceByCode), ...helps];
@@ -108,7 +105,7 @@ test("every place that a refusal or a help points to is there, and comes with th
   }
 });
 
-test("every link within the repository leads somewhere", () => {
+test("every link within the repository resolves", () => {
   const links = pages.flatMap((page) =>
     [...proseOf(read(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => ({ page, link })),
   );
@@ -117,7 +114,7 @@ test("every link within the repository leads somewhere", () => {
   assert.deepEqual(dead, []);
 });
 
-test("README leads to every page", () => {
+test("README links to every page", () => {
   const readme = read("README.md");
   assert.deepEqual(
     pages.slice(1).filter((page) => page !== "examples/README.md" && !readme.includes(`](${page})`)),
@@ -125,7 +122,7 @@ test("README leads to every page", () => {
   );
 });
 
-test("every file of the repository that a page names is there", () => {
+test("every repository file that a page mentions exists", () => {
   const named = pages.flatMap((page) =>
     codeIn(proseOf(read(page)))
       .filter((code) =>
@@ -140,7 +137,7 @@ test("every file of the repository that a page names is there", () => {
   );
 });
 
-test("every page that the program names is there", () => {
+test("every page that the program mentions exists", () => {
   const sources = globSync(["{bench,commands,components,lab,providers,scripts,tools}/**/*.ts", "Pulumi.prod.yaml"], {
     cwd: documentsRoot,
   });
@@ -157,7 +154,7 @@ test("every page that the program names is there", () => {
   );
 });
 
-test("every `npm run` is a script", () => {
+test("every `npm run` command refers to an existing script", () => {
   const { scripts } = JSON.parse(read("package.json")) as { scripts: Record<string, string> };
   const unknown = pages.flatMap((page) =>
     [...read(page).matchAll(/\bnpm run (?:-s )?([a-z][\w:]*)/g)].flatMap(([, script = ""]) =>
@@ -176,7 +173,7 @@ interface JsonSchema {
 }
 const settings = z.toJSONSchema(settingsSchema, { io: "input" }) as JsonSchema;
 
-/** `ssh.user`, `masters.<name>.address`: the paths of all values. */
+/** Returns the paths of all values in the schema, such as `ssh.user` and `masters.<name>.address`. */
 function keysOf({ properties, additionalProperties, anyOf }: JsonSchema, path: readonly string[] = []): string[] {
   if (anyOf !== undefined) return anyOf.flatMap((schema) => keysOf(schema, path));
   if (properties !== undefined)
@@ -185,7 +182,7 @@ function keysOf({ properties, additionalProperties, anyOf }: JsonSchema, path: r
   return [path.join(".")];
 }
 
-/** A host's own log-in is told once for all hosts. */
+/** The per-host login keys are documented once for all kinds of hosts. */
 const ofAnyHost = (key: string): string =>
   key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in logInFields ? `<host>.${name}` : whole));
 
@@ -197,7 +194,7 @@ test("the configuration page has every key, and no other", () => {
   );
 });
 
-test("the page of the risks has every name that is accepted, and no other", () => {
+test("the risks page lists every accepted risk name, and no other", () => {
   const pattern = settings.properties?.["acknowledge"]?.items?.pattern ?? assert.fail("acknowledge has no pattern");
   const accepted = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
   assert.ok(accepted.length > 5, pattern);
@@ -205,13 +202,13 @@ test("the page of the risks has every name that is accepted, and no other", () =
   assert.deepEqual(messages.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());
 });
 
-test("refusals are found by the words that the program says", () => {
-  // a sentence may go on in the next piece of text
+test("the refusals that the manual quotes occur in the program's messages", () => {
+  // A message may continue in the next string literal.
   const output = globSync("providers/**/*.ts", { cwd: documentsRoot })
     .map((path) => read(path).replaceAll("\\`", "`"))
     .join("\n")
     .replace(/["`] \+\s*["`]/g, "");
-  // a message is quoted by three plain words or more
+  // A quotation counts as a message if it has at least three plain words.
   const words = codeIn(proseOf(read("docs/refusals.md")))
     .filter((code) => /^(?!etcdctl|oc )\w+ \S+ \S/.test(code))
     .flatMap((code) => code.split("…"))
@@ -224,7 +221,7 @@ test("refusals are found by the words that the program says", () => {
   );
 });
 
-test("the figures have those of the last grid of faults", () => {
+test("the documented figures match the last run of the fault grid", () => {
   const figures = read("docs/figures.md").replaceAll(/\s+/g, " ");
   for (const figure of faultSummary(readFaultRecord(read("tests/grid/faults.json"))))
     assert.ok(figures.includes(figure), `docs/figures.md lacks: ${figure}`);

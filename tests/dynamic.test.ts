@@ -1,6 +1,6 @@
 /**
- * The text in the state that gives the engine's dynamic provider our program: from a checkout, from an installed
- * package, and from neither.
+ * Tests the shim that is stored in the state and loads our program into Pulumi's dynamic provider: from a checkout,
+ * from an installed package, and when neither exists.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -14,8 +14,8 @@ const shimFolder = mkdtempSync(join(tmpdir(), "shim-"));
 after(() => rmSync(shimFolder, { recursive: true, force: true }));
 
 /**
- * Loads it as Pulumi's provider does, prints what came of it, and goes on printing once its reader has gone: then it
- * tells how often that failed.
+ * A script that loads the shim as Pulumi's provider does, and prints the result. It keeps printing after its reader has
+ * gone, and then reports how many writes failed.
  */
 const provider = (type: string): string => `
   const Module = require("module");
@@ -30,7 +30,7 @@ const provider = (type: string): string => `
     setTimeout(() => process.exit(failures === 0 ? 0 : 1), 400);
   }).resume();`;
 
-/** What it printed, and its exit status after its output was closed. */
+/** Returns the script's output, and its exit status after its stdout was closed. */
 async function playedShim(where: string, type = "Preflight"): Promise<[string, number | null]> {
   const child = spawn(process.execPath, ["-e", provider(type)], { cwd: where, stdio: ["pipe", "pipe", "pipe"] });
   const ended = new Promise<number | null>((resolve) => child.on("close", resolve));
@@ -62,7 +62,7 @@ it("loads the installed package", async () => {
   assert.deepEqual(await playedShim(where), ["has the provider of package", 0]);
 });
 
-it("says what is missing where there is neither, and does not print for ever once the engine is gone", async () => {
+it("reports what is missing if neither exists, and stops printing once the engine is gone", async () => {
   const [printed, status] = await playedShim(projectWith("neither"));
   assert.match(printed, /Cannot find module 'openshift-masters\/runtime'/);
   assert.equal(status, 0);

@@ -1,6 +1,6 @@
 /**
- * What a killed pulumi leaves behind costs nothing: the real engine, and in place of our package one that never ends
- * what it is asked for and prints all the time, or none at all.
+ * Tests that the processes which a killed pulumi leaves behind use no CPU. It uses the real engine, with our package
+ * either missing or replaced by a stub that never finishes and prints continuously.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
@@ -31,7 +31,7 @@ const state = `file://${localStateFolder}`;
 
 const stackProgram = `const { CustomResource } = require("@pulumi/pulumi");
 new CustomResource("pulumi-nodejs:dynamic/openshift:Toy", "toy", { __provider: ${JSON.stringify(shim("Toy"))} });`;
-/** Each method ends at once, but the one that the file `hangs` names. */
+/** Each method returns at once, except the one named in the file `hangs`. */
 const runtime = `const { readFileSync, writeFileSync } = require("fs");
 const method = (name, answer) => async () => {
   if (readFileSync("hangs", "utf8") !== name) return answer;
@@ -74,7 +74,7 @@ const ended = (child: ChildProcess): Promise<void> => {
   return new Promise((resolve) => child.on("close", () => resolve()));
 };
 
-/** Processes that work in the project's folder. */
+/** Returns the processes whose working directory is the project's folder. */
 const left = (): string[] =>
   readdirSync("/proc").filter((pid) => {
     try {
@@ -83,7 +83,7 @@ const left = (): string[] =>
       return false;
     }
   });
-/** Ticks of processor time that they have used. */
+/** Returns the CPU ticks that those processes have used. */
 const used = (): number =>
   left().reduce((sum, pid) => {
     try {
@@ -98,7 +98,7 @@ const used = (): number =>
     }
   }, 0);
 
-/** Starts `up`, kills it once `reached` says so, and waits until what it left stands still for a second. */
+/** Starts `up`, kills it once the condition holds, and waits until the leftover processes are idle for a second. */
 async function killed(isThere: (output: string) => boolean): Promise<void> {
   const child = startPulumi("up", "--yes", "--skip-preview", "--stack", "toy");
   let output = "";
@@ -123,11 +123,11 @@ const options = hasEngine() ? {} : { skip: "npm run test:lab builds pulumi first
 const reached = (method: string) => (): boolean =>
   existsSync(at("reached")) && readFileSync(at("reached"), "utf8") === method;
 
-it("where the package is missing", options, async () => {
+it("leftover processes are idle if the package is missing", options, async () => {
   await killed((output) => output.includes("Cannot find module 'openshift-masters/runtime'"));
 });
 
-it("while a resource is checked, created, and looked at again", options, async () => {
+it("leftover processes are idle after a kill during a resource's check, create or read", options, async () => {
   mkdirSync(at("node_modules/openshift-masters"));
   writeFileSync(at("node_modules/openshift-masters/runtime.js"), runtime);
   for (const method of ["check", "create"]) {
@@ -140,18 +140,14 @@ it("while a resource is checked, created, and looked at again", options, async (
   await killed(reached("read"));
 });
 
-it(
-  "a file of the state that was cut off: every stack is closed until the manual's command has run",
-  options,
-  async () => {
-    const besides = { ...env, PULUMI_BACKEND_URL: state };
-    const run = (program: string, ...words: readonly string[]): Promise<unknown> =>
-      promisify(execFile)(program, words, { cwd: localStateFolder, env: besides });
-    await run("pulumi", "stack", "init", "besides");
-    truncateSync(at(".pulumi/stacks/toy/besides.json.attrs"));
-    await assert.rejects(run("pulumi", "cancel", "--yes", "--stack", "besides"), /failed to load checkpoint: EOF/);
-    const [, command = ""] = /^(find .*)$/m.exec(readFileSync(join(sourceRoot, "docs/resume.md"), "utf8")) ?? [];
-    await run("sh", "-c", command.replace("<folder of the state>", localStateFolder));
-    await run("pulumi", "cancel", "--yes", "--stack", "besides");
-  },
-);
+it("a truncated state file blocks every stack until the command from the manual has run", options, async () => {
+  const besides = { ...env, PULUMI_BACKEND_URL: state };
+  const run = (program: string, ...words: readonly string[]): Promise<unknown> =>
+    promisify(execFile)(program, words, { cwd: localStateFolder, env: besides });
+  await run("pulumi", "stack", "init", "besides");
+  truncateSync(at(".pulumi/stacks/toy/besides.json.attrs"));
+  await assert.rejects(run("pulumi", "cancel", "--yes", "--stack", "besides"), /failed to load checkpoint: EOF/);
+  const [, command = ""] = /^(find .*)$/m.exec(readFileSync(join(sourceRoot, "docs/resume.md"), "utf8")) ?? [];
+  await run("sh", "-c", command.replace("<folder of the state>", localStateFolder));
+  await run("pulumi", "cancel", "--yes", "--stack", "besides");
+});

@@ -1,4 +1,4 @@
-/** The order of the tree: no circle of imports, one place for each exported name, and files where they are sought. */
+/** Checks the source tree for import cycles, duplicate exported names, and files that are missing or misplaced. */
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,13 +8,13 @@ import ts from "typescript";
 const root = join(import.meta.dirname, "..");
 const folders = ["providers", "components", "commands", "scripts", "tools", "lab", "simulator", "bench", "tests"];
 
-/** Who → whom it imports. */
+/** Maps each file to the files that it imports. */
 type Graph = ReadonlyMap<string, readonly string[]>;
 
 interface Import {
   readonly from: string;
   readonly to: string;
-  /** `import type`: at run time it is not there. */
+  /** True for `import type`, which does not exist at run time. */
   readonly typesOnly: boolean;
 }
 
@@ -53,7 +53,7 @@ function graphOf(links: readonly (readonly [string, string])[]): Graph {
   return graph;
 }
 
-/** The first circle, told from its start to its start; empty when there is none. */
+/** Returns the first cycle, which starts and ends with the same file, or an empty list if there is none. */
 function circleIn(graph: Graph): string[] {
   const done = new Set<string>();
   const walk = (node: string, path: readonly string[]): string[] => {
@@ -73,7 +73,7 @@ function circleIn(graph: Graph): string[] {
   return [];
 }
 
-/** What a file declares at its top level. */
+/** Returns a file's top-level declarations. */
 function declaredIn(file: string, { statements }: ts.SourceFile): Declared[] {
   return statements.flatMap((statement) => {
     const exported =
@@ -99,7 +99,7 @@ const boundBy = (name: ts.BindingName): string[] =>
     ? [name.text]
     : name.elements.flatMap((element) => (ts.isBindingElement(element) ? boundBy(element.name) : []));
 
-/** Exported names that another file declares too, each with all of its files. */
+/** Returns the exported names that are declared in several files, each with those files. */
 function severalPlaces(declared: readonly Declared[]): string[] {
   const filesOf = new Map<string, Set<string>>();
   for (const { name, file } of declared) filesOf.set(name, (filesOf.get(name) ?? new Set()).add(file));
@@ -109,18 +109,18 @@ function severalPlaces(declared: readonly Declared[]): string[] {
   );
 }
 
-test("a circle would be found", () => {
+test("the check detects an import cycle", () => {
   const links = ["ab", "bc", "cd", "db"].map(([from = "", to = ""]) => [from, to] as const);
   assert.deepEqual(circleIn(graphOf(links)), ["b", "c", "d", "b"]);
   assert.deepEqual(circleIn(graphOf(links.slice(0, 3))), []);
 });
 
-test("no circle of files", () => {
+test("there is no import cycle", () => {
   assert.ok(imports.length > sourceFiles.length, "imports are not found");
   assert.deepEqual(circleIn(graphOf(imports.map(({ from, to }) => [from, to]))), []);
 });
 
-test("a name in two places would be found", () => {
+test("the check detects a name that is declared in two files", () => {
   const texts = {
     "a.ts": "export const [one, { two }] = x; const three = 1;",
     "b.ts": "function two() {}",
@@ -136,7 +136,7 @@ test("an exported name is declared in one file", () => {
   assert.deepEqual(severalPlaces([...sources].flatMap(([file, source]) => declaredIn(file, source))), []);
 });
 
-test("every source file that a comment names is there", () => {
+test("every source file that a comment mentions exists", () => {
   const named = [...sources].flatMap(([file, { text }]) =>
     (text.match(/^\s*(?:\/\*\*|\*|\/\/) .*/gm) ?? [])
       .flatMap((comment) => comment.match(/\w[\w./-]*\w\.(?:ts|mjs)\b/g) ?? [])
@@ -149,7 +149,7 @@ test("every source file that a comment names is there", () => {
   );
 });
 
-test("each section of the refusals has a file or folder of its name in Preflight", () => {
+test("each section of docs/refusals.md has a file or folder of the same name in providers/checks", () => {
   const headings = [...readFileSync(join(root, "docs/refusals.md"), "utf8").matchAll(/^## (?:The )?(.+)$/gm)];
   const names = headings.map(([, title = ""]) => title.toLowerCase().replaceAll(" ", "-"));
   assert.ok(names.length > 5, "sections are not found");

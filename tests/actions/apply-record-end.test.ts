@@ -1,4 +1,4 @@
-/** The script that records the ends of operations, in a real shell and on a temporary folder. */
+/** Tests the script that records finished operations, in a real shell and a temporary folder. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { endLines } from "../../providers/engine/ledger/ends.ts";
 const root = mkdtempSync(join(tmpdir(), "apply-end-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-/** @param text without it, neither the file nor its folder exists */
+/** @param text the file's content; if omitted, neither the file nor its folder exists */
 function finishedFile(text?: string): string {
   const path = join(mkdtempSync(join(root, "host-")), "var lib", "finished");
   if (text === undefined) return path;
@@ -30,7 +30,7 @@ for (const shell of ["sh", "bash"])
       return readFileSync(path, "utf8").split("\n").slice(0, -1);
     }
 
-    it("creates the folder and the file for their owner alone", () => {
+    it("creates the folder and the file with access for their owner only", () => {
       const path = finishedFile();
       assert.deepEqual(record(path, "a", "b"), ["a", "b"]);
       assert.deepEqual([modeOf(dirname(path)), modeOf(path)], [0o700, 0o600]);
@@ -58,7 +58,7 @@ for (const shell of ["sh", "bash"])
       assert.ok(statSync(path).size < 2 ** 18);
     });
 
-    it("replaces a killed run's temporary file, and a mode that lets others read", () => {
+    it("replaces an interrupted run's temporary file, and fixes a mode that lets others read", () => {
       const path = finishedFile("a\n");
       writeFileSync(`${path}.new`, "half", { mode: 0o666 });
       assert.deepEqual(record(path, "b"), ["a", "b"]);

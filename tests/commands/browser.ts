@@ -1,11 +1,11 @@
-/** A real browser without a window, told what to do through its own protocol. */
+/** Controls a real headless browser through the DevTools protocol. */
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 export interface BrowserPage {
-  /** Value of an expression. */
+  /** Evaluates a JavaScript expression in the page. */
   ask<T>(expression: string): Promise<T>;
   send<T>(method: string, params?: object): Promise<T>;
 }
@@ -16,7 +16,7 @@ interface DevToolsReply {
   readonly error?: { readonly message: string };
 }
 
-/** Opens an HTML text in a window of that width, and closes the browser behind `work`. */
+/** Opens the HTML in a window of the given width, runs `work`, and closes the browser. */
 export async function inBrowser(
   text: string,
   width: number,

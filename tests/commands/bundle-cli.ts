@@ -1,4 +1,4 @@
-/** Bundles the command line for the tests, which start it a hundred times. From its sources, a start takes a second. */
+/** Bundles the CLI for the tests, which start it a hundred times. Starting it from source takes a second each time. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -21,7 +21,7 @@ const sourcePaths: Plugin = {
 
 /** The bundle is deleted when this process exits. */
 export async function bundleCli(): Promise<{ entry: string; compileCache: string }> {
-  // Below node_modules, the bundle finds the packages that stay outside it.
+  // The bundle is written below node_modules, so that it can resolve its external packages.
   const cache = join(codeFolder, "node_modules/.cache");
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(join(cache, "test-cli-"));

@@ -1,4 +1,4 @@
-/** Runs the command line in a process of its own, and writes projects for it. */
+/** Runs the CLI in a separate process, and writes test projects for it. */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +25,7 @@ export function runCli(words: readonly string[], more: Readonly<Record<string, s
 const projects = realpathSync(mkdtempSync(join(tmpdir(), "projects-")));
 process.once("exit", () => rmSync(projects, { recursive: true, force: true }));
 
-/** A new folder with a Pulumi.yaml and these files. */
+/** Creates a folder with a Pulumi.yaml and these files. */
 export function writeProject(files: Readonly<Record<string, string | Buffer>>): string {
   const folder = mkdtempSync(join(projects, "project-"));
   for (const [name, content] of Object.entries({ "Pulumi.yaml": projectText(), ...files })) {
@@ -35,7 +35,7 @@ export function writeProject(files: Readonly<Record<string, string | Buffer>>): 
   return folder;
 }
 
-/** A stack whose key is missing, so that no command ever connects to its master. */
+/** The stack's SSH key does not exist, so no command ever connects to its master. */
 export const stackText = (archive = "./backups"): string => `config:
   openshift-masters:ssh: { privateKeyPath: ./no-key, knownHosts: ./no-hosts }
   openshift-masters:masters: { m0: { address: 127.0.0.1 } }

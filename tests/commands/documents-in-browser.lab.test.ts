@@ -1,4 +1,4 @@
-/** The pages as a real browser shows them: on a phone, on paper, and to a screen reader. */
+/** Tests the HTML pages in a real browser: on a phone, in print, and with a screen reader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planHtml } from "../../commands/documents/plan-html.ts";
@@ -20,7 +20,7 @@ interface Named {
   readonly name?: { readonly value: string };
 }
 
-test("a plan fits a phone, loads nothing, is whole on paper, and can be read aloud", onlyWithAll, () =>
+test("a plan fits a phone, loads nothing, prints completely, and works with a screen reader", onlyWithAll, () =>
   inBrowser(planWithMarkup, 375, async (page) => {
     assert.ok((await page.ask<number>("document.documentElement.scrollWidth")) <= 375);
     assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Documents for people who were not there: whatever a host or an administrator has written stays text in them. */
+/** Tests the generated documents, including that text from hosts and administrators is always escaped. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -44,7 +44,7 @@ const { world, change } = removalPlanOf(4, [3]);
 const plan = planOf(world, change, mastersOf(4), { left: ["/etc/hosts names it"], notes: ["a <b>note</b>"] });
 const document = planDocument(plan, made);
 
-/** One byte of a load balancer's file is another. */
+/** The same World, with one byte changed in a load balancer's file. */
 const touched = ((): World => {
   const facts = world.balancers["lb-0.example.com"];
   assert.ok(isReachable(facts));
@@ -53,7 +53,7 @@ const touched = ((): World => {
 })();
 
 describe("a plan", () => {
-  it("is JSON by its schema, and says what every file becomes", () => {
+  it("is JSON that matches its schema, and shows the new content of every file", () => {
     assert.deepEqual(planSchema.parse(JSON.parse(JSON.stringify(document))), document);
     assert.deepEqual(
       document.cluster.masters.map(({ name, leaves }) => [name.slice(0, 8), leaves]),
@@ -67,7 +67,7 @@ describe("a plan", () => {
     }
   });
 
-  it("has its name as long as nothing of it changes, and another for one byte", () => {
+  it("keeps its name while nothing changes, and gets another name if one byte changes", () => {
     assert.match(document.plan, /^[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}$/);
     const later = plan.parts.map((part) => ({
       ...part,
@@ -76,7 +76,7 @@ describe("a plan", () => {
       ),
     }));
     assert.equal(planDocument({ ...plan, parts: later }, new Date()).plan, document.plan);
-    // whose API restarts last follows from who leads the controllers
+    // The master that leads the controllers determines which API restarts last.
     const led = withCluster(world, { controllers: { "openshift-master-controllers": master(1) } });
     const other = planDocument(planOf(led, change, mastersOf(4)), made);
     assert.notDeepEqual(other.parts, document.parts);
@@ -85,7 +85,7 @@ describe("a plan", () => {
     assert.notEqual(planDocument(planOf(touched, change, mastersOf(4)), made).plan, document.plan);
   });
 
-  it("tells how it differs from the approved one, and which of its files have changed since", () => {
+  it("reports how it differs from the approved plan, and which of its files have changed since", () => {
     assert.deepEqual(planDifferences(document, document), []);
     const later = JSON.parse(JSON.stringify(document).replaceAll(/revision \d+/g, "revision 99999")) as PlanDocument;
     assert.notDeepEqual(later, document);
@@ -99,7 +99,7 @@ describe("a plan", () => {
     assert.deepEqual(changedFiles(document, touched, change), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
   });
 
-  it("draws the nodes that leave, and counts those that are too many", () => {
+  it("draws the leaving nodes, and shows only a count if there are too many", () => {
     const drawn = (nodesLeave: string[]): string[] => {
       const masters = document.cluster.masters.map((host) => ({ ...host, leaves: false }));
       return planHtml({ ...document, cluster: { ...document.cluster, masters, nodesLeave } }, "up")
@@ -139,7 +139,7 @@ describe("a plan", () => {
 
 const hostile = `</pre><script>alert(1)</script>"' onload=x \`\`\`\n# [x](javascript:1) | *`;
 
-/** The same plan, with that text wherever a host or an administrator could have written it. */
+/** The same plan, with the hostile text in every field that a host or an administrator can influence. */
 const filled: PlanDocument = {
   ...document,
   title: hostile,
@@ -158,8 +158,8 @@ const filled: PlanDocument = {
   })),
 };
 
-describe("users' text stays text", () => {
-  it("in HTML, whatever it is", () => {
+describe("text from users is escaped", () => {
+  it("in HTML, whatever it contains", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         const shown = String(html`<p title="${text}">${text}</p>`);
@@ -171,7 +171,7 @@ describe("users' text stays text", () => {
     assert.doesNotMatch(text, /<script|alert\(1\)<\/script/);
     assert.match(text, /default-src 'none'/);
   });
-  it("in Markdown: no tag, no link, no end of a block", () => {
+  it("in Markdown, where it cannot form a tag or a link, or close a code block", () => {
     const text = planMarkdown(filled, "up");
     const blocks = /^( *)(`{3,})\w+\n[^]*?^\1\2\n/gm;
     const outside = text.replaceAll(blocks, "");
@@ -183,7 +183,7 @@ describe("users' text stays text", () => {
   });
 });
 
-describe("the doctor", () => {
+describe("the doctor command", () => {
   const found = (count: number, seen = healthyWorld(count)) => {
     const settings = checkSettings(settingsWith(mastersOf(count)));
     const asked = Object.keys(settings.masters).map((name) => ({ name, change: retirementOf(name, settings) }));
@@ -198,7 +198,7 @@ describe("the doctor", () => {
       ...driftAndCertificates({}, { expiring: [], requests: [], unchecked: [] }, made),
     };
   };
-  it("says which masters could go, and names what is to be accepted", () => {
+  it("reports which masters could be retired, and lists the risks to accept", () => {
     const four = found(4);
     assert.deepEqual(diagnosisSchema.parse(four), four);
     assert.deepEqual(
@@ -221,7 +221,7 @@ describe("the doctor", () => {
     );
     assert.ok(diagnosisHtml(three).includes(`<pre>${line}</pre>`));
   });
-  it("speaks of masters alone, also where a node's line is deleted and `retireNodes` is set", () => {
+  it("reports only on masters, even if a node's line is deleted and `retireNodes` is set", () => {
     const answerWith = (retireNodes: boolean) => {
       const settings = { ...checkSettings(settingsWith(mastersOf(4))), nodes: {}, retireNodes };
       const asked = retirementOf(master(3), settings);
@@ -231,7 +231,7 @@ describe("the doctor", () => {
     assert.equal(answerWith(true).answer, "yes");
     assert.deepEqual(answerWith(true), answerWith(false));
   });
-  it("says what has to be mended", () => {
+  it("reports what has to be repaired", () => {
     const seen = healthyWorld(4);
     const masters = { ...seen.hosts, "master-2.example.com": { unreachable: "no route to <host>" } };
     const page = found(4, { ...seen, hosts: masters });
@@ -242,7 +242,7 @@ describe("the doctor", () => {
     assert.match(diagnosisText(page), /no route to <host>/);
     assert.match(diagnosisHtml(page), /no route to &lt;host&gt;/);
   });
-  it("says a broken member of etcd once, and that its master may go", () => {
+  it("reports a broken etcd member once, and that its master can be retired", () => {
     const off = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
     const page = found(4, withMaster(healthyWorld(4), "master-2.example.com", off));
     assert.deepEqual(
@@ -260,7 +260,7 @@ describe("the doctor", () => {
   });
 });
 
-it("a run as evidence: who, by which plan, what, and the run before it", () => {
+it("the evidence page shows who ran which plan, the steps, and the previous attempt", () => {
   const of = (run: string, result: string, plan = {}) =>
     [
       {

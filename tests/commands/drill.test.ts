@@ -1,4 +1,4 @@
-/** The words of `drill`, its page, and nightly backups in the record. */
+/** Tests the options and the report of `drill`, and nightly backups in the record. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -39,12 +39,12 @@ const common = {
 const passed: DrillReport = { ...common, result: "passed", booted };
 const failed: DrillReport = { ...common, result: "failed", cause: "a.db is damaged" };
 
-test("wrong words end with the usage", () => {
+test("invalid arguments produce the usage message", () => {
   for (const words of [["a", "b"], ["--html", "--json"], ["--yes"]])
     assert.throws(() => drillOptions(words), /\nusage: .*drill/);
 });
 
-test("the page tells age, differences and what ends soon; a host's words stay text", () => {
+test("the page shows the backup's age, differences and expiring certificates, and escapes text from hosts", () => {
   const text = drillText(passed);
   assert.match(
     text,
@@ -60,7 +60,7 @@ test("the page tells age, differences and what ends soon; a host's words stay te
   for (const page of [drillText, drillHtml]) assert.match(page(failed), /does NOT boot[^]*a\.db is damaged/);
 });
 
-test("a drill that cannot run replaces the page of the night before, and says so in JSON and to the doctor", async () => {
+test("a drill that cannot run replaces the previous page, and is reported in JSON and by doctor", async () => {
   const old = { "drill.html": drillHtml(passed), "backups/m0/notes": "" };
   const [empty, unclear] = [{}, { "Pulumi.staging.yaml": "" }].map((more) =>
     writeProject({ "Pulumi.prod.yaml": stackText(), ...old, ...more }),
@@ -79,7 +79,7 @@ test("a drill that cannot run replaces the page of the night before, and says so
   assert.equal((await lastDrillsIn(join(empty, "backups"))).notTried?.result, "not tried");
 });
 
-test("cron's mail gets a failure, and the newer sets that an old one has passed for", () => {
+test("stderr gets failures and skipped newer sets, so that cron mails them", () => {
   assert.equal(drillProblems(passed), "");
   assert.match(drillProblems(failed), /does NOT boot/);
   assert.equal(
@@ -88,7 +88,7 @@ test("cron's mail gets a failure, and the newer sets that an old one has passed 
   );
 });
 
-test("the doctor tells the last drill that passed, and a failure since", () => {
+test("doctor reports the last drill that passed, and any failure since", () => {
   const doctor = (drills: object): string =>
     diagnosisText({
       format: 1,
@@ -113,7 +113,7 @@ test("the doctor tells the last drill that passed, and a failure since", () => {
   );
 });
 
-test("a nightly backup between two attempts at a retirement does not part them", () => {
+test("two attempts at a retirement stay together even with a nightly backup between them", () => {
   const run = (id: string, result: string, begin: object): string[] =>
     [
       { state: "begin", stays: [], ...begin },

@@ -1,4 +1,4 @@
-/** The help of the commands that are passed on to the engine. */
+/** Tests the help of the commands that are passed on to pulumi. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { helpByName, helpOfPulumi } from "../../commands/help.ts";
@@ -6,10 +6,10 @@ import { assertHelpEnding, cliSays } from "./help.ts";
 
 for (const [name, help] of Object.entries(helpByName).filter(([name]) => name in helpOfPulumi))
   test(`${name} --help ends with an example and the path of its page`, () =>
-    // pulumi reads the example's options before it helps, and refuses one that it does not know
+    // pulumi parses the example's options before it prints help, and rejects unknown ones.
     assertHelpEnding([...name.split(" "), ...(name === "up" ? [] : help.example.split(" "))], help));
 
-test("pulumi's own help of a command comes first", () =>
+test("pulumi's own help for a command comes first", () =>
   assert.match(cliSays("-s", "prod", "up", "-h").lines.join("\n"), /--skip-preview[^]*\n {2}--approved /));
 
 test("`help up` is `up --help`", () => assert.deepEqual(cliSays("help", "up"), cliSays("up", "--help")));

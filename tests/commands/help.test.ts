@@ -15,7 +15,7 @@ import { assertHelpEnding, cliSays } from "./help.ts";
 for (const [name, help] of Object.entries(helpByName).filter(([name]) => !(name in helpOfPulumi)))
   test(`${name} --help ends with an example and the path of its page`, () => assertHelpEnding(name.split(" "), help));
 
-test("`help` lists every command, and takes the name of one", () => {
+test("`help` lists every command, and accepts a command's name", () => {
   const { lines } = cliSays("help");
   for (const name of Object.keys(helpByName))
     assert.ok(
@@ -25,7 +25,7 @@ test("`help` lists every command, and takes the name of one", () => {
   assert.deepEqual(cliSays("help", "lock"), cliSays("lock", "--help"));
 });
 
-test("the commands take their examples", () => {
+test("each command accepts the arguments of its example", () => {
   const readers = {
     ...{ doctor: doctorOptions, plan: planOptions, record: recordOptions, backup: backupCommandOptions },
     ...{ drill: drillOptions, restore: restoreOptions, lock: lockOptions },
@@ -34,7 +34,7 @@ test("the commands take their examples", () => {
     assert.doesNotThrow(() => readers[name](helpByName[name].example.split(" ")), name);
 });
 
-test("a command's refusal ends with the place in the manual: its own for a wrong use, else that of the reason", () => {
+test("a refusal links to the command's page for a usage error, and otherwise to the page about its reason", () => {
   for (const [words, end] of [
     [["lock", "open"], `More under "Who holds the lock?" in ${join(codeFolder, "docs/team.md")}`],
     [["up", "--approved"], `More in ${join(codeFolder, "docs/steps.md")}`],

@@ -1,4 +1,4 @@
-/** The message of an `up` in the stack's history, from the states that the simulated cluster leaves. */
+/** Tests the history message of an `up`, using states from the simulated cluster. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +19,7 @@ const exported = ({ state }: Stack): unknown => ({
   resources: Object.entries(state.resources).map(([label, { inputs }]) => ({ type: `openshift:${label}`, inputs })),
 });
 
-/** With the answers that `pulumi config --json` and `pulumi stack export` give. */
+/** Computes the message from the output that `pulumi config --json` and `pulumi stack export` would give. */
 async function messageOfStack(stack: Stack, deployment = exported(stack)): Promise<string> {
   const config = Object.entries(stack.config).map(([key, value]: [string, unknown]): [string, object] => [
     `openshift-masters:${key}`,
@@ -32,7 +32,7 @@ async function messageOfStack(stack: Stack, deployment = exported(stack)): Promi
 const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true });
 const idle = "keep the masters as they are";
 
-it("has each operation, again after an interruption, and not after its end", async () => {
+it("lists each operation, repeats it after an interruption, and omits it once it has finished", async () => {
   const stack = await adopted();
   const operations: [edit: () => unknown, message: string][] = [
     [() => stack.putLine(m3, { etcd: false }), "remove the etcd member of master-3"],
@@ -56,7 +56,7 @@ it("has each operation, again after an interruption, and not after its end", asy
   }
 });
 
-it("has several operations, and an operation that is reversed only as its reversal", async () => {
+it("lists several operations, and shows a reversed operation only as its reversal", async () => {
   const stack = (await adopted()).deleteLine(m3).deleteLine(node0).deleteLine(node1);
   assert.equal(await messageOfStack(stack), "retire master-3; retire 2 nodes: node-0, node-1");
   await quickUp(stack.putLine(node0).putLine(node1), failAt("drain"));
@@ -74,7 +74,7 @@ it("does not retire a node whose line is renamed or moved, or without `retireNod
     assert.equal(await messageOfStack(edit((await adopted()).deleteLine(node1))), idle);
 });
 
-it("has an etcd host, and one that was a node too", async () => {
+it("lists an etcd host, including one that was also a node", async () => {
   const stack = await adoptedStack({ members: [0, 1, 2].map(site.etcd) }, { retireNodes: true });
   await quickUp(stack.putLine(etcdName(2), {}, "nodes"));
   assert.equal(await messageOfStack(stack.copy().deleteLine(etcdName(2), "nodes")), "retire the node etcd-2");

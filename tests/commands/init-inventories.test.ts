@@ -15,7 +15,7 @@ import { putInHome, useEmptyHome } from "../remote/home.ts";
 
 const servers: Server[] = [];
 
-/** A host that hangs up at once, so that `init` keeps the inventory's address. @returns its port */
+/** Starts a server that hangs up at once, so that `init` keeps the inventory's address. Returns its port. */
 async function listen(address: string, port: number): Promise<number> {
   const server = createServer((socket) => socket.destroy()).listen(port, address);
   servers.push(server);
@@ -33,7 +33,7 @@ after(() => Promise.all(servers.map((server) => once(server.close(), "close"))))
 useEmptyHome();
 let variables: readonly string[] = [];
 beforeEach(() => {
-  // without this file, `init` needs no ssh
+  // Without this file, `init` does not need ssh.
   rmSync(".ssh/config");
   mock.method(console, "log", () => undefined);
 });
@@ -72,7 +72,7 @@ describe("one machine with several names or roles", () => {
     assert.match(text, /the inventory has none in \[lb\]/);
   });
 
-  it("masters in [lb] are load balancers too, under the master's name and with its log-in", async () => {
+  it("masters in [lb] are load balancers too, under the master's name and with its login", async () => {
     const { roles, text } = await init(
       `${oneMaster}master1 ansible_host=127.0.0.3 ansible_user=ops\n[etcd]\nmaster[0:1]\n[lb]\nmaster0\nlb1 ansible_host=127.0.0.3`,
     );
@@ -96,7 +96,7 @@ describe("one machine with several names or roles", () => {
     assert.match(text, /^# etcd0: .* may not find etcd0 in the inventory: set its ansible_host to 127\.0\.0\.3/m);
   });
 
-  it("another port is another machine, and a configuration that would be refused is not returned", () =>
+  it("a different port counts as a different machine, and an invalid configuration is not returned", () =>
     assert.rejects(
       init(`${oneMaster}[nodes]\nnode0 ansible_host=127.0.0.2 ansible_port=${otherPort}`),
       /the project was not written:\n.*nodes\.node0: the address 127\.0\.0\.2 is already that of/,

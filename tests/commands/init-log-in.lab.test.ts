@@ -1,4 +1,4 @@
-/** `init` logs in to real sshds as Ansible would, and the configuration that it writes logs in too. */
+/** Tests that `init` logs in to real sshd processes as Ansible would, and that the generated configuration works. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -21,7 +21,7 @@ mock.method(console, "log", () => undefined);
 const setUp = (yes = true, inventory = "hosts") =>
   findProjectSetup({ inventory: resolve(inventory), user: undefined, key: undefined, yes });
 
-/** What is written, once every master was logged in to with it. */
+/** Returns the generated settings, after logging in to every master with them. */
 async function workingSettings(connectionsNeeded: number, inventory?: string): Promise<Settings> {
   const text = configText(await setUp(true, inventory));
   assert.doesNotMatch(text, /could not be asked/);
@@ -51,13 +51,13 @@ const plainLines = { m1: { address: "127.0.0.1" }, m2: { address: "127.0.0.2" } 
 const common = { user: testUser, port: sshd.port, become: false, privateKeyPath: "./key", knownHosts: "./known_hosts" };
 const jumping = `ansible_ssh_common_args: -J 127.0.0.1:${bastion.port}\n`;
 
-it("by the variables beside the inventory; an ssh configuration for other hosts is not used", async () => {
+it("logs in with the variables next to the inventory, and ignores ssh configuration for other hosts", async () => {
   putInHome({ ...twoMasters, ".ssh/config": "Host git\n User git\nHost *\n ServerAliveInterval 9\n" });
   const { ssh, masters } = await workingSettings(2);
   assert.deepEqual([ssh, masters], [common, plainLines]);
 });
 
-it("through the bastion of a ProxyCommand, for the host that has one", async () => {
+it("logs in through the bastion of a ProxyCommand, for the host that has one", async () => {
   const command = `ssh -W %h:%p -i key -p ${bastion.port} ${testUser}@127.0.0.1`;
   const m1 = `ansible_host: 127.0.0.1\nansible_ssh_extra_args: '-o ProxyCommand="${command}"'\n`;
   putInHome({ ...twoMasters, "host_vars/m1.yml": m1 });
@@ -67,7 +67,7 @@ it("through the bastion of a ProxyCommand, for the host that has one", async () 
   assert.deepEqual(masters["m2"], { address: "127.0.0.2", bastion: false });
 });
 
-it("a bastion gets ssh's usual key, as it does from Ansible", async () => {
+it("uses ssh's default key for a bastion, as Ansible does", async () => {
   keygen("only-hosts", "ed25519");
   writeFileSync(join(sshd.folder, "more_keys"), readFileSync("only-hosts.pub"));
   putInHome({ ...twoMasters, key: readFileSync("only-hosts"), ".ssh/id_ed25519": twoMasters.key });
@@ -78,7 +78,7 @@ it("a bastion gets ssh's usual key, as it does from Ansible", async () => {
 const aliases = `Host m1\n HostName 127.0.0.1\nHost ocp_2\n HostName 127.0.0.2\nHost m1 ocp_2\n ProxyJump jump\n Port ${sshd.port}
 Host jump\n HostName 127.0.0.1\n Port ${bastion.port}\nHost *\n User ${testUser}\n IdentityFile ${sshd.clientKey}\n`;
 
-it("by ~/.ssh/config, which is followed and not copied; one host's variable does not become common", async () => {
+it("follows ~/.ssh/config without copying it, and does not apply one host's variable to all", async () => {
   putInHome({ hosts: twoMasters.hosts, ".ssh/config": `StrictHostKeyChecking no\n${aliases}` });
   putInHome({ "host_vars/m1": `ansible_user: ${testUser}`, "host_vars/m2": "ansible_host: ocp_2" });
   const { ssh, masters } = await workingSettings(3);
@@ -90,7 +90,7 @@ it("by ~/.ssh/config, which is followed and not copied; one host's variable does
   assert.match(readFileSync("stack.yaml", "utf8"), /^# m1, m2: not taken over .*: StrictHostKeyChecking$/m);
 });
 
-it("by the file that the ansible.cfg near the inventory gives to ssh", async () => {
+it("uses the ssh configuration file that the ansible.cfg near the inventory specifies", async () => {
   putInHome({
     "a/inventory/hosts": twoMasters.hosts,
     "a/inventory/host_vars/m2": "ansible_host: ocp_2",
@@ -101,7 +101,7 @@ it("by the file that the ansible.cfg near the inventory gives to ssh", async () 
   assert.equal((await workingSettings(3, "a/inventory/hosts")).ssh.config, "./a/ssh.cfg");
 });
 
-it("the only usual key is a guess; of several, all are tried", async () => {
+it("guesses the default key if there is only one, and tries all if there are several", async () => {
   const keyless = `ansible_user: ${testUser}\nansible_port: ${sshd.port}\n`;
   putInHome({ ...twoMasters, "group_vars/all.yml": keyless, ".ssh/id_rsa": twoMasters.key });
   assert.equal((await workingSettings(2)).ssh.privateKeyPath, "~/.ssh/id_rsa");
@@ -116,7 +116,7 @@ it("a known host that is down keeps its key", async () => {
   assert.ok(readFileSync("known_hosts", "utf8").includes(line));
 });
 
-it("a host whose way is unknown is not connected to", async () => {
+it("does not connect to a host whose route is unknown", async () => {
   putInHome({ ...twoMasters, "group_vars/masters": "ansible_ssh_common_args: -o ProxyCommand='tunnel %h'" });
   const { notes, hosts } = await setUp();
   assert.match(notes.join("\n"), /^m1, m2: not taken over from Ansible: its ProxyJump or ProxyCommand/);

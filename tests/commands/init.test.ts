@@ -1,6 +1,4 @@
-/**
- * A new project's files, from an inventory and what the hosts said; and the old state that goes on from the package.
- */
+/** Tests the files that `init` generates from an inventory and its hosts, and the migration of an old state. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
@@ -28,7 +26,7 @@ m[0:1].example.com
 const sampleHosts = hostsOfInventory(readInventories([{ path: "/etc/ansible/hosts", text: sampleInventory }]));
 
 describe("hosts of an inventory", () => {
-  it("each once, with its roles, where Ansible reaches it", () =>
+  it("are listed once each, with their roles and the target that Ansible connects to", () =>
     assert.deepEqual(
       sampleHosts.map(({ kinds, name, reached, own }) => [kinds.join(), name, reached, own]),
       [
@@ -40,7 +38,7 @@ describe("hosts of an inventory", () => {
       ],
     ));
 
-  it("tells of those that a scale-up left behind", () => {
+  it("that a scale-up left in the new_* groups are reported", () => {
     const all = readInventories([{ path: "hosts", text: "[masters]\nm0\n[new_masters]\nm0\nm3\n[new_nodes]\n" }]);
     assert.match(scaleUpNotes(all).join("\n"), /^m3: in \[new_masters\], and left out: .* to \[masters\].*$/);
   });
@@ -53,7 +51,7 @@ describe("how Ansible logs in", () => {
       defaults,
     )[0] ?? assert.fail();
 
-  it("by either name of a variable, and by ansible.cfg where none is set", () => {
+  it("is read from either name of a variable, or from ansible.cfg if neither is set", () => {
     const defaults = new Map([
       ["ansible_user", "cfg"],
       ["ansible_port", "2200"],
@@ -108,7 +106,7 @@ describe("how Ansible logs in", () => {
     ["ansible_become=yes\nansible_become_method=canary", /only `sudo -n`/, false],
     ["ansible_ssh_pass=canary", /a key has to log in/, false],
   ] as const)
-    it(`says what it cannot take over: ${line.replace("\n", " ")}`, () => {
+    it(`reports what it cannot import: ${line.replace("\n", " ")}`, () => {
       const host = hostWith(line);
       assert.match(host.notTaken.join("\n"), told);
       assert.equal(host.isWayUnknown, isWayUnknown);
@@ -116,7 +114,7 @@ describe("how Ansible logs in", () => {
     });
 });
 
-describe("a host's address for the cluster", () => {
+describe("a host's cluster address", () => {
   const node = (address: string, ...more: string[]): ClusterNode => ({
     name: "n",
     unschedulable: false,
@@ -132,7 +130,7 @@ describe("a host's address for the cluster", () => {
     );
   const right = { address: "192.168.55.8" };
 
-  it("is its Node's, the inventory's, or that nearest to the masters", () => {
+  it("is its Node's address, the inventory's, or the one closest to the masters", () => {
     assert.deepEqual(chosen({}, [node("192.168.55.9"), node("192.168.55.8")]), right);
     assert.deepEqual(chosen({ own: "192.168.56.1" }, []), { address: "192.168.56.1" });
     assert.deepEqual(chosen({}, [], "192.168.55.9"), right);
@@ -141,7 +139,7 @@ describe("a host's address for the cluster", () => {
     assert.deepEqual(chosen({ addresses: [] }, [], "192.168.55.9"), { address: "10.99.0.8" });
   });
 
-  it("is not the first of a Node's two where anything says otherwise, and a guess where nothing does", () => {
+  it("is the first of a Node's two addresses only as a guess, when nothing else decides", () => {
     const nodes = [node("10.99.0.8", "192.168.55.8")];
     assert.deepEqual(chosen({ own: "10.99.0.8" }, nodes, undefined, ["192.168.55.9", "192.168.55.8"]), right);
     assert.deepEqual(chosen({ own: "192.168.55.8" }, nodes), right);
@@ -149,14 +147,14 @@ describe("a host's address for the cluster", () => {
     assert.deepEqual(chosen({}, nodes), { address: "10.99.0.8", guess: "a guess: it also has 192.168.55.8" });
   });
 
-  it("is neither an outdated openshift_ip, nor that of a Node with the same bridge", () => {
+  it("is neither an outdated openshift_ip, nor the address of another Node with the same bridge address", () => {
     assert.deepEqual(chosen({ own: "192.168.56.1" }, [node("192.168.55.8")]), right);
     const nodes = [node("192.168.55.9", "172.17.0.1"), node("192.168.55.8", "172.17.0.1")];
     assert.deepEqual(chosen({}, nodes, "192.168.55.9", ["192.168.55.9"]), right);
   });
 });
 
-it("the configuration is read as it was meant, odd names and all", () => {
+it("the generated configuration parses correctly, even with unusual names", () => {
   const text = configText({
     inventory: "/srv/my hosts",
     ssh: { user: "ops", become: true, privateKeyPath: "/root/.ssh/id ed25519" },
@@ -189,14 +187,14 @@ it("the configuration is read as it was meant, odd names and all", () => {
   assert.equal(settings.ssh.become, true);
 });
 
-it("a text that YAML would read as a number stays a text", () => {
+it("a string that YAML would read as a number is quoted", () => {
   for (const user of [".inf", ".NaN", ".5", "1e3", "0x1f"]) {
     const text = configText({ inventory: "./hosts", ssh: { user, become: false }, comments: {}, notes: [], hosts: [] });
     assert.deepEqual((parse(text) as { config: Record<string, unknown> }).config["openshift-masters:ssh"], { user });
   }
 });
 
-it("an old state: what loads the program is replaced, and nothing else", () => {
+it("migrating an old state replaces only the code that loads the program", () => {
   const old = (type: string) => ({
     type,
     urn: "urn",

@@ -1,4 +1,4 @@
-/** `npm run lock` as a command, against a throw-away master; its owners are runs in processes of their own. */
+/** Tests the `lock` command against a temporary master. The lock's owners are runs in separate processes. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -70,7 +70,7 @@ function outputOf(child: ChildProcess): Promise<{ code: number | null; output: s
   return new Promise((resolve) => child.once("close", (code) => resolve({ code, output })));
 }
 
-/** A run that has the lock, through a link that can become half-open. */
+/** Starts a run that holds the lock, over a connection that can be made half-open. */
 async function owner(): Promise<{ run: LockRun; link: FreezableLink }> {
   const link = await new FreezableLink(sshd.port).listen();
   const settings = sshd.settings({ port: link.port, knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) });
@@ -82,19 +82,19 @@ async function owner(): Promise<{ run: LockRun; link: FreezableLink }> {
   return { run, link };
 }
 
-it("wants to know what to do", () => {
+it("requires `show` or `clear`", () => {
   assert.deepEqual(lockOptions(["show"]), { verb: "show", stack: undefined, configFile: undefined, quiet: false });
   for (const words of [[], ["free"], ["show", "clear"], ["--force", "clear"]])
     assert.throws(() => lockOptions(words), { name: "Refusal", message: /usage: npm run lock -- show \| clear/ });
 });
 
-it("free: both say so", async () => {
+it("both subcommands report a free lock", async () => {
   assert.deepEqual(await tool("show"), { code: 0, output: `${name}: free\n` });
   assert.deepEqual(await tool("clear"), { code: 0, output: `${name}: free\n` });
 });
 
 describe("a lock that is held", () => {
-  it("of a run that lives: shown, not cleared, and the run goes on", async () => {
+  it("by a live run is shown but not cleared, and the run continues", async () => {
     const { run } = await owner();
     const pid = run.child.pid ?? 0;
     const shown = await tool("show");
@@ -118,7 +118,7 @@ describe("a lock that is held", () => {
     assert.equal((await run.told("prove")).did, "prove");
   });
 
-  it("of a killed run, behind a half-open link: cleared, by the end of its holder, never of the file", async () => {
+  it("by a killed run over a half-open connection is cleared by stopping the holder, never by deleting the file", async () => {
     const { run, link } = await owner();
     const before = await inode();
     link.freeze();
@@ -139,9 +139,9 @@ describe("a lock that is held", () => {
     assert.equal(await inode(), before);
   });
 
-  it("of an earlier version: told, and cleared only when the other end has closed the connection", async () => {
+  it("by an earlier version is reported, and cleared only once the other end has closed the connection", async () => {
     const line = ownerInWords({ run: "old", user: "ops", host: "desk", pid: 1, since: "2026-11-30T00:00:00.000Z" });
-    // as it was written before: `cat` keeps the lock too
+    // Earlier versions took the lock like this, so `cat` holds it too.
     const script = sh`exec 9>>${lockPath} || exit 1
 if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/null; : >${lockPath}; fi`;
     const theirs = new Connections(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
@@ -167,7 +167,7 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
   });
 });
 
-/** The sshd of a connection hangs. */
+/** Freezes the sshd processes of a connection. */
 async function stopSshd(peer: string): Promise<number[]> {
   const sockets = await askOnHost(sh`ss -tnp | grep -F ${` ${peer} `} | grep sshd`);
   const pids = [...sockets.matchAll(/"sshd[^"]*",pid=(\d+)/g)].map(([, pid]) => Number(pid));
@@ -176,7 +176,7 @@ async function stopSshd(peer: string): Promise<number[]> {
   return pids;
 }
 
-it("what is no longer as it was judged is left alone: another line, another process of that number, one that has not the file open", async () => {
+it("does not clear a lock that changed after the check: another line, a reused pid, or a process without the file open", async () => {
   const { run } = await owner();
   const look = await lookAtHostLock(host);
   assert.ok(look.state === "held");
@@ -198,7 +198,7 @@ it("what is no longer as it was judged is left alone: another line, another proc
   assert.equal((await run.told("prove")).did, "prove");
 });
 
-it("a master that cannot be asked is told, and the exit code says so", async () => {
+it("reports a master that cannot be queried, and exits with an error", async () => {
   const port = sshd.port;
   const closed = Object.create(sshd, { port: { value: 1 } }) as Sshd;
   sshd = closed;

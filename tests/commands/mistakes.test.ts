@@ -1,4 +1,4 @@
-/** A user's mistake gets a sentence: no stack trace, and no line of the configuration, which may hold a secret. */
+/** Tests that user errors print no stack trace, and no configuration line, which may hold a secret. */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";

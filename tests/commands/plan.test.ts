@@ -1,4 +1,4 @@
-/** The words of `plan`, `doctor` and `up --approved`. */
+/** Tests the options of `plan`, `doctor` and `up --approved`. */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ import { mastersOf, removalPlanOf } from "../support/world.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 
-test("a form, a file and whose plan", () => {
+test("parses the format, the output file and the stack", () => {
   assert.deepEqual(planOptions([]), { form: "markdown", output: undefined, stack: undefined, configFile: undefined });
   assert.deepEqual(planOptions(split("--html --output a.html -sprod")), {
     form: "html",
@@ -28,14 +28,14 @@ test("a form, a file and whose plan", () => {
   assert.throws(() => doctorOrder(["--yes"]), /usage: .*doctor/);
 });
 
-test("--approved is taken out of pulumi's words, and needs a preview", () => {
+test("--approved is removed from pulumi's arguments, and requires a preview", () => {
   for (const words of ["up --approved 7f3a --yes", "up --approved=7f3a --yes"])
     assert.deepEqual(readApprovedOption(split(words)), { approved: "7f3a", rest: ["up", "--yes"] });
   assert.throws(() => readApprovedOption(split("up --approved")), /takes the name of a plan/);
   assert.throws(() => readApprovedOption(split("up -f --approved 7f3a")), /leave out --skip-preview/);
 });
 
-test("a preview that comes to another plan is refused, and what differs is told", async (t) => {
+test("a preview that produces a different plan is refused, and the differences are shown", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "approved-"));
   const file = join(folder, "approved.json");
   t.after(() => {

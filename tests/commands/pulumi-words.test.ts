@@ -1,11 +1,11 @@
-/** `npm run pulumi`: what is added to its user's words. */
+/** Tests the options that `npm run pulumi` adds to the user's arguments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readableWords, stackWords, wantsMessage } from "../../commands/pulumi-words.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 
-test("the last page stays on the screen, and the user's own words count", () => {
+test("the summary stays on the screen, and the user's own options take precedence", () => {
   const cases: [string, string][] = [
     ["up", "up --suppress-outputs"],
     ["-C /a preview --diff", "-C /a preview --suppress-outputs --diff"],
@@ -22,7 +22,7 @@ test("the last page stays on the screen, and the user's own words count", () => 
   assert.deepEqual(readableWords(["up"], "retire m-3"), ["up", "--suppress-outputs", "--message", "retire m-3"]);
 });
 
-test("an update has a message unless its user gives one", () => {
+test("an update gets a generated message unless the user gives one", () => {
   for (const words of ["up", "-s prod up --yes", "update"]) assert.ok(wantsMessage(split(words)), words);
   for (const words of ["up -m x", "up --message=x", "preview", "stack select up"])
     assert.ok(!wantsMessage(split(words)), words);

@@ -1,4 +1,4 @@
-/** `record` on transcripts that are long, cut or altered. */
+/** Tests `record` on transcripts that are long, truncated or altered. */
 import assert from "node:assert/strict";
 import { appendFileSync, existsSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -40,7 +40,7 @@ test("two runs that got the same id on different days are two runs", () => {
   assert.match(recordOf(lines, "20260101-021500-bbbbbb").stdout, /m0: day 1$/m);
 });
 
-test("a run without its beginning is altered, on the terminal and on the page", () => {
+test("a run whose first line is missing is reported as altered, on the terminal and on the page", () => {
   const [first = "", ...rest] = retirement;
   for (const lines of [rest.slice(2), [first.slice(0, 60), ...rest], withoutSeals(rest)])
     assert.match(proveRecord(lines).lines.join("\n"), /^ALTERED.*\n {2}120000-aaaaaa: its beginning is missing/);
@@ -53,7 +53,7 @@ test("a run without its beginning is altered, on the terminal and on the page", 
   }
 });
 
-test("a run without seals is altered if its version wrote them; an older one only says so", () => {
+test("a run without seals is reported as altered if its version wrote seals, and otherwise only gets a note", () => {
   const bare = (begin: object): string[] => withoutSeals(sealedRun("120000-aaaaaa", 1, begin));
   const commit = (start: string): string => start.padEnd(40, "0");
   for (const begin of [
@@ -72,7 +72,7 @@ test("a run without seals is altered if its version wrote them; an older one onl
   }
 });
 
-test("a transcript of noise is altered, even if it is one endless line", () => {
+test("a transcript of random data is reported as altered, even if it is one endless line", () => {
   const { status, stderr } = recordOf(["noise", "x".repeat(3 * 2 ** 20)]);
   assert.equal(status, 1);
   assert.match(stderr, /^ALTERED: none of the \d lines of \S+ can be read/);
@@ -83,7 +83,7 @@ test("a transcript that was copied through Windows keeps its seals", () => {
   assert.equal(status, 0, stdout);
 });
 
-test("a folder without a transcript is refused when it was named, or when a page is wanted", () => {
+test("a folder without a transcript is refused if it was given explicitly, or if a page is requested", () => {
   const folder = writeProject({ "Pulumi.prod.yaml": stackText() });
   for (const words of [
     ["--archive", "typo"],
@@ -96,13 +96,13 @@ test("a folder without a transcript is refused when it was named, or when a page
   assert.ok(!existsSync(join(folder, "done.html")));
 });
 
-test("a dangling link beside the backups does not hinder the page", () => {
+test("a dangling link next to the backups does not break the page", () => {
   const folder = folderWith(retirement);
   symlinkSync("nowhere", join(folder, "link"));
   assert.equal(runCli(["record", "--archive", folder, "--html"]).status, 0);
 });
 
-test("escapes in an altered transcript reach neither the terminal nor the page", () => {
+test("escape sequences in an altered transcript reach neither the terminal nor the page", () => {
   const hostile = "\x1b[2J\u202e";
   const lines = sealedRun(`a${hostile}`, 1, { leaves: [hostile] }).filter((_, at) => at !== 2);
   for (const words of [[], ["--html"]]) {
@@ -112,7 +112,7 @@ test("escapes in an altered transcript reach neither the terminal nor the page",
   }
 });
 
-test("a line that lacks any one field, or has a list in its place, still gives a table, a story and a page", () => {
+test("a line with any field missing or replaced by a list still gives a table, a step list and a page", () => {
   for (const [at, line] of retirement.entries())
     for (const key of Object.keys(JSON.parse(line) as object))
       for (const value of [undefined, [{}]]) {

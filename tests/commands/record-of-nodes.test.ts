@@ -1,4 +1,4 @@
-/** The record names the nodes that a run retires, and its other changes. */
+/** Tests that the record lists the nodes that a run retires, and its other changes. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { recordHtml } from "../../commands/documents/record-html.ts";
@@ -13,7 +13,7 @@ const begin = (run: string, nodes?: readonly string[]): RecordEntry => ({
   ...{ program: "x", leaves: [], stays: ["m-0"], ...(nodes && { nodes }) },
 });
 
-/** The page of the last run. */
+/** Renders the page of the last run. */
 function pageOf(lines: readonly string[]): string {
   const { runs } = readRecord(lines);
   const last = runs.at(-1);
@@ -21,7 +21,7 @@ function pageOf(lines: readonly string[]): string {
   return recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, last, () => false));
 }
 
-it("in the table, the story and the page; a run without any says nothing of nodes", () => {
+it("the nodes appear in the table, the step list and the page, and a run without nodes mentions none", () => {
   const lines = [begin("old"), begin("new", ["n-1"])].map(recordLineOf);
   const { runs } = readRecord(lines);
   assert.match(runTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
@@ -31,7 +31,7 @@ it("in the table, the story and the page; a run without any says nothing of node
   assert.match(pageOf(lines), /<h1>Retirement of the node n-1<\/h1>/);
 });
 
-it("many make a short title and a whole list, and fit a journal's line", () => {
+it("many nodes give a short title and a complete list, and still fit into one journal line", () => {
   const names = Array.from({ length: 80 }, (_, n) => `node-${n}.example.com`);
   const [line, short] = [recordLineOf(begin("a", names)), journalLineOf(begin("a", names))];
   assert.ok(short.length < line.length);
@@ -45,7 +45,7 @@ it("an unfinished run is an earlier attempt only if it was about one of the same
   assert.deepEqual(pageOf(lines).match(/(?<=<h2>Run )\w/g), ["b", "c"]);
 });
 
-it("every kind of change is listed, in the table, the story and the page", () => {
+it("every kind of change is listed in the table, the step list and the page", () => {
   const subject = { leaves: ["m-1"], members: ["m-2"], returns: ["m-3"], joins: ["m-4"], adopts: ["m-5"] };
   const lines = [recordLineOf({ ...begin("a"), ...subject })];
   const { runs } = readRecord(lines);

@@ -1,4 +1,4 @@
-/** `npm run record` as a command: what it finds, and what it says when there is nothing. */
+/** Tests what the `record` command finds, and what it prints when there is no record. */
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
@@ -21,14 +21,14 @@ const write = (...entries: RecordEntry[]) => {
   appendFileSync(join(archive, "transcript.jsonl"), entries.map((entry) => `${recordLineOf(entry)}\n`).join(""));
 };
 
-test("nothing was changed yet; a wrong word", () => {
+test("handles an empty record and an invalid argument", () => {
   const { status, stdout } = asked("--cwd", writeProject({ "Pulumi.prod.yaml": stackText() }));
   assert.deepEqual([status, stdout.startsWith("there is no record yet")], [0, true]);
   assert.throws(() => recordOptions(["--what"]), { name: "Refusal", message: /usage: npm run record/ });
   assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /one run at a time/ });
 });
 
-test("a run whose process is there is under way; one of a process that came later, or of another machine, was killed", () => {
+test("shows a run as in progress if its process exists, and as killed if the pid is reused or on another machine", () => {
   write(
     beginEntry("alive", process.pid, hostname()),
     beginEntry("killed", 2 ** 22 + 1, hostname()),
@@ -41,7 +41,7 @@ test("a run whose process is there is under way; one of a process that came late
     assert.match(stdout, new RegExp(`^${run} .* killed between two steps$`, "m"));
 });
 
-test("the archive is that of the stack; its passphrase is not asked for", () => {
+test("uses the stack's archive folder, and does not need its passphrase", () => {
   const config = join(folder, "Pulumi.some.yaml");
   writeFileSync(
     config,
@@ -62,7 +62,7 @@ test("the archive is that of the stack; its passphrase is not asked for", () => 
   );
 });
 
-test("what is long is cut: fifty runs, and the rest with --all; half a line is counted", () => {
+test("lists fifty runs unless --all is given, and counts truncated lines", () => {
   write(...Array.from({ length: 60 }, (_, n) => beginEntry(`many-${n}`, 2 ** 22 + 1, hostname())));
   appendFileSync(join(archive, "transcript.jsonl"), '{"at"');
   const { stdout } = asked("--archive", archive);

@@ -1,6 +1,6 @@
 /**
- * Whether the record is as it was written, and what of it the hosts' journals still have: with a run against a real
- * sshd, whose `journalctl` is a shim beside `logger`.
+ * Tests the verification of the record against its seals and the hosts' journals. The run uses a real sshd, with shims
+ * for `journalctl` and `logger`.
  */
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -29,7 +29,7 @@ before(async () => {
   const config: Record<string, unknown> = {
     ssh: recorder.sshd.settings(),
     masters: { "node-1": { address: "127.0.0.1" } },
-    // nothing listens there
+    // Nothing listens at this address.
     nodes: { "node-2": { address: "127.0.0.2" } },
     inventory: { path: "./hosts" },
   };
@@ -58,7 +58,7 @@ const asOfFirstRelease = (all: readonly string[]): string[] =>
   );
 
 describe("the record", () => {
-  it("is as it was written, and as the journals have it; a host that cannot be asked is told", () => {
+  it("is intact and matches the journals, and a host that cannot be queried is reported", () => {
     assert.deepEqual(proveRecord(lines), { good: true, sealed: true, lines: [] });
     assert.equal(proveRecord(lines, journals).good, true);
     assert.match(
@@ -67,7 +67,7 @@ describe("the record", () => {
     );
   });
 
-  it("tells that the journals have forgotten it, or that they alone know it", () => {
+  it("reports if the journals no longer have a run, or if only they have it", () => {
     assert.equal(
       proofInWords(lines, { lines: { a: [] }, silent: {} }),
       "no journal of a host has lines of it any more",
@@ -92,26 +92,26 @@ describe("the record", () => {
       );
     });
 
-  it("shows by the journals what was altered together with all seals", () => {
+  it("is shown to be altered by the journals, even if all seals were removed too", () => {
     const without = asOfFirstRelease(lines).map((line) => line.replace('"exit":3', '"exit":0'));
     assert.equal(proveRecord(without).good, true);
     assert.match(proofInWords(without, journals), /DIFFERENT: the journals .*\n(?: {2}node-1, 095129-a1b2c3, .*\n)+/);
   });
 
-  it("with lines that could not be written is not called another one", () => {
+  it("is not reported as different if some lines could not be written", () => {
     const gap = lines.map((line, at) =>
       at === 3 ? '{"at":"2026-12-22T20:00:00.000Z","run":"095129-a1b2c3","kind":"gap","state":"end","missed":1}' : line,
     );
     assert.doesNotMatch(proofInWords(gap, journals), /DIFFERENT/);
   });
 
-  it("of a version without seals, and half a line of a killed run, speak against nothing", () => {
+  it("is not reported as altered for a version without seals, or for a killed run's truncated line", () => {
     assert.equal(proveRecord(asOfFirstRelease(lines)).good, true);
     assert.equal(proveRecord([...lines, lines[3]?.slice(0, 50) ?? "", ""]).good, true);
   });
 });
 
-it("a record that is lost is read from the journals, which do not tell how a run ended", () => {
+it("can be read from the journals if it is lost, but without the result of each run", () => {
   const { runs, lines: found } = runsOnlyInJournals([], journals);
   const [run] = runs;
   assert.ok(run !== undefined && runs.length === 1);
@@ -126,7 +126,7 @@ it("a record that is lost is read from the journals, which do not tell how a run
   assert.match(runEndInWords(run, false), /^unknown/);
   assert.equal(found.length, 7);
   assert.deepEqual(runsOnlyInJournals([run], journals).runs, []);
-  // the backups were lost with it
+  // The backups were lost together with the record.
   const page = recordHtml(
     evidenceOf({ lines: found, runs, archive: join(folder, "gone"), journals }, run, () => false),
   );

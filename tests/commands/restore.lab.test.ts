@@ -1,5 +1,5 @@
 /**
- * `npm run restore` as a command, against a throw-away sshd: the archive's paths lie below a temporary folder, so that
+ * Tests the `restore` command against a temporary sshd. All paths in the archive are below a temporary folder, so that
  * nothing else can be written.
  */
 import assert from "node:assert/strict";
@@ -88,7 +88,7 @@ test("--list only lists", () => {
   assert.ok(!existsSync(at("backup")));
 });
 
-test("on a terminal it asks, and takes no for an answer", () => {
+test("prompts on a terminal, and stops if the answer is no", () => {
   const quoted = words()
     .map((word) => `'${word}'`)
     .join(" ");
@@ -101,7 +101,7 @@ test("on a terminal it asks, and takes no for an answer", () => {
   assert.equal(readFileSync(keptPath, "utf8"), "wrong\n");
 });
 
-test("without one it goes ahead, keeps the old file and tells all; again there is nothing to do", () => {
+test("proceeds without a terminal, keeps the old file and lists the changes, and a second run has nothing to do", () => {
   const { status, output } = run("--files", keptPath, at("live/other"));
   assert.equal(status, 0, output);
   assert.equal(readFileSync(keptPath, "utf8"), "right\n");
@@ -133,7 +133,7 @@ test("another machine is refused unless it is acknowledged", () => {
   writeFileSync(manifestPath(archive), manifest);
 });
 
-test("the words of the command", () => {
+test("parses its options", () => {
   const order = restoreOptions(["--host", "h", "--from", "a", "--files", "/x", "/y", "--yes"]);
   assert.deepEqual([order.files, order.yes, order.list], [["/x", "/y"], true, false]);
   for (const wrong of [
@@ -149,13 +149,13 @@ test("the words of the command", () => {
 const readSettingsOf = (file: string, environment: Record<string, string>): Settings =>
   settingsFromConfig(readStackConfig(file), environment);
 
-test("a scalar that pulumi has put in quotes is what it says", () => {
+test("a scalar that pulumi has quoted is parsed as its value", () => {
   const quoted = at("Pulumi.quoted.yaml");
   writeFileSync(quoted, readFileSync(config, "utf8").replace("config:", 'config:\n  openshift-masters:lab: "true"'));
   assert.equal(readSettingsOf(quoted, {}).lab, true);
 });
 
-test("a secret passphrase comes from the environment; a slip of the pen is refused", () => {
+test("a secret passphrase comes from the environment, and a typo in the configuration is refused", () => {
   const text = readFileSync(config, "utf8");
   const secret = at("Pulumi.secret.yaml");
   writeFileSync(secret, text.replace("port:", "sshPassphrase: { secure: v1:xyz }, port:"));
@@ -174,7 +174,7 @@ test("a secret passphrase comes from the environment; a slip of the pen is refus
   assert.throws(() => readSettingsOf(secret, {}), /there is no key openshift-masters:bakcup/);
 });
 
-test("what a program has set itself is found in the state of the last up", () => {
+test("settings that a program set itself are read from the state of the last up", () => {
   const masters = { "master-0.example.com": { address: "192.168.55.8" } };
   const urn = "urn:pulumi:prod::p::openshift:cluster:ControlPlane$pulumi:providers:pulumi-nodejs::settings";
   const secret = { plaintext: JSON.stringify(JSON.stringify(masters)) };

@@ -1,7 +1,7 @@
-/** The lines of a made-up run, for tests and the benchmark of `record`. */
+/** Generates the record lines of a fake run, for the tests and the benchmark of `record`. */
 import { sealOf } from "../../providers/remote/record/entries.ts";
 
-/** A run with its seals. @param commands how many, each of 2,000 characters */
+/** Returns a run's sealed lines. `commands` is the number of commands, each 2,000 characters long. */
 export function sealedRun(run: string, day: number, begin: object = {}, commands = 1): string[] {
   const at = new Date(Date.UTC(2026, 0, day, 2, 15)).toISOString();
   const step = { kind: "step", step: 1, resource: "R", number: 1, of: 1, does: "x", host: "m0", title: `day ${day}` };
@@ -34,6 +34,6 @@ export function sealedRun(run: string, day: number, begin: object = {}, commands
   return lines;
 }
 
-/** A night of three masters has about 79 KB. */
+/** A nightly backup of three masters writes about 79 KB. */
 export const nightlyRun = (day: number): string[] =>
   sealedRun(`021500-${day.toString(16).padStart(6, "0")}`, day, { only: "backup" }, 35);

@@ -1,4 +1,4 @@
-/** A command without the engine reads a stack's configuration as the engine does. */
+/** Tests that commands that run without the engine read a stack's configuration as the engine does. */
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { chooseStack, readProject, readStackConfig } from "../../commands/stack-
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 
-test("the keys are those that the engine gives the program; the selected stack is not followed", () => {
+test("the keys match those that the engine gives the program, and `stack select` is ignored", () => {
   const folder = writeProject({
     "Pulumi.yaml": `${projectText("file://./state")}stackConfigDir: stacks
 config:

@@ -1,4 +1,4 @@
-/** Which stack a command without the engine works on, and whether it reads that stack as `up` does. */
+/** Tests which stack a command chooses without the engine, and that it reads the stack as `up` does. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ const two = writeProject({
   "sub/folder/notes": "",
 });
 
-/** The folder of backups that `record` looks into. */
+/** Returns the backup folder that `record` uses with these arguments. */
 function archiveOf(words: readonly string[], environment = {}): string {
   const { status, stdout, stderr } = runCli(words, environment);
   assert.equal(status, 0, stderr);
@@ -51,7 +51,7 @@ test("only the checkout's own `prod` is an example", () => {
   assert.deepEqual([chosen(two), chosen(writeProject({ "Pulumi.prod.yaml": "" }))], ["staging", "prod"]);
 });
 
-test("pulumi's spellings work, and a subfolder finds its project", () => {
+test("pulumi's spellings of the options work, and the project is found from a subfolder", () => {
   for (const words of [
     ["record", "-s", "prod", "--cwd", two],
     ["record", "-sprod", `-C${two}`],
@@ -68,7 +68,7 @@ test("a path on the command line is relative to where the command was typed", ()
   assert.ok(existsSync(join(two, "sub/drill.json")));
 });
 
-test("the stack is named on stderr, unless --quiet", () => {
+test("the stack's name is printed on stderr, unless --quiet is given", () => {
   const words = ["record", "-C", two, "-s", "prod"];
   assert.equal(runCli(words).stderr, `Stack: prod (${two}/Pulumi.prod.yaml)\n`);
   assert.equal(runCli([...words, "--quiet"]).stderr, "");

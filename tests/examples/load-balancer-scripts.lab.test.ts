@@ -1,7 +1,6 @@
 /**
- * The scripts of examples/, run as the plugin would run them. Neither a BIG-IP nor
- * AWS can be had here: a small HTTPS server and a script in the place of `aws` stand in for them, as far as the
- * vendors' documentation says what they answer.
+ * Runs the scripts in examples/ as the plugin would. Neither a BIG-IP nor AWS is available here, so a small HTTPS
+ * server and a fake `aws` script imitate the responses that the vendors document.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -23,7 +22,7 @@ after(() => rmSync(folder, { recursive: true }));
 before(() => {
   mkdirSync(bin);
   cpSync(join(import.meta.dirname, "../../examples"), folder, { recursive: true });
-  // every program that gets arguments writes them down: that is what a process list would show
+  // Each program logs its arguments, which is what a process list would show.
   for (const program of ["curl", "jq", "grep", "sed", "awk", "paste"])
     writeFileSync(
       join(bin, program),
@@ -32,7 +31,7 @@ before(() => {
         mode: 0o755,
       },
     );
-  // nobody waits for seconds here; the deadlines count on
+  // The tests skip real sleeps, but the deadlines still advance.
   writeFileSync(join(bin, "sleep"), `#!/bin/sh\necho "sleep $*" >>${argv}\nexec ${programPath("sleep")} 0.05\n`, {
     mode: 0o755,
   });
@@ -50,7 +49,7 @@ interface PoolScriptRun {
   readonly output: string;
 }
 
-/** `set`, then `verify`, in one command as the resource has it; nothing of our own environment but PATH. */
+/** Runs `set` and then `verify` in one command, as the resource does. Only PATH is inherited from our environment. */
 function runPoolCommand(command: string, env: Record<string, string>): Promise<PoolScriptRun> {
   const child = spawn("/bin/sh", ["-c", command], {
     cwd: folder,
@@ -75,12 +74,12 @@ const [m0, m1, m2, m3] = ["192.168.55.8", "192.168.55.12", "192.168.55.13", "192
 
 describe("f5.sh", () => {
   const login = { user: "f5-operator", password: `p"a\\s's & $HOME: % é` };
-  /** Members of the one pool: fullPath → state. */
+  /** The state of each member of the pool, by its fullPath. */
   let members: Map<string, string>;
-  /** Requests that change something, of those that were `asked`. */
+  /** The requests that changed something. */
   let changes: string[];
   let asked: number;
-  /** Members never come up. */
+  /** If true, members never come up. */
   let broken: boolean;
   let url: string;
 
@@ -111,7 +110,7 @@ describe("f5.sh", () => {
         state,
         session: "monitor-enabled",
       }));
-      // a pool without members has no `items`; a new member is checked, and up the next time it is asked for
+      // A pool without members has no `items`. A new member is first being checked, and is up at the next query.
       reply(200, { kind: "tm:ltm:pool:members:memberscollectionstate", ...(items.length === 0 ? {} : { items }) });
       if (!broken) for (const name of members.keys()) members.set(name, "up");
     } else if (method === "POST" && path === pool) {
@@ -172,12 +171,12 @@ describe("f5.sh", () => {
     assert.equal(changes.at(-1), save);
   });
 
-  it("set again changes no member", async () => {
+  it("a second `set` changes no member", async () => {
     assertQuietSuccess(await set([m0, m1, m2, m3]));
     assert.deepEqual(changes, [save]);
   });
 
-  it("one fewer: disabled, then removed, then saved", async () => {
+  it("a removed server is disabled, then deleted, and the configuration is saved", async () => {
     assertQuietSuccess(await set([m0, m1, m2]));
     assert.deepEqual(named(), [m0, m1, m2]);
     const path = `/Common/${m3}:8443`;
@@ -185,7 +184,7 @@ describe("f5.sh", () => {
     assert.match(readFileSync(argv, "utf8"), /^sleep 10$/m);
   });
 
-  it("another instead: added before one is removed", async () => {
+  it("a replacement is added before the old member is removed", async () => {
     members.delete(`/Common/${m0}:8443`);
     assertQuietSuccess(await set([m0, m1, m2]));
     assert.deepEqual(
@@ -194,7 +193,7 @@ describe("f5.sh", () => {
     );
   });
 
-  it("a member that does not come up fails verify, which names what it saw", async () => {
+  it("a member that does not come up fails `verify`, which reports the state that it saw", async () => {
     broken = true;
     members.set(`/Common/${m1}:8443`, "down");
     const ran = await set([m0, m1, m2, m3], { F5_WAIT: "1" });
@@ -203,7 +202,7 @@ describe("f5.sh", () => {
     assert.match(ran.output, /^lb: verify failed; exit status 1$/m);
   });
 
-  it("a wrong password fails set; nothing is changed, verify is not run", async () => {
+  it("a wrong password fails `set`, changes nothing, and skips `verify`", async () => {
     const ran = await set([m0, m1, m2], { F5_PASSWORD: "wrong-one" });
     assert.equal(ran.code, 22);
     assert.match(ran.output, /401/);
@@ -212,14 +211,14 @@ describe("f5.sh", () => {
     assert.deepEqual(changes, []);
   });
 
-  it("a certificate that nobody vouches for is refused, before the password is sent, whatever ~/.curlrc says", async () => {
+  it("an untrusted certificate is refused before the password is sent, whatever ~/.curlrc says", async () => {
     writeFileSync(at(".curlrc"), "insecure\n");
     const ran = await set([m0], { F5_CACERT: "", HOME: folder });
     assert.equal(ran.code, 60, ran.output);
     assert.equal(asked, 0);
   });
 
-  it("a pool without servers, an IPv6 address, and no pool at all are refused", async () => {
+  it("an empty server list, an IPv6 address and a missing pool are refused", async () => {
     for (const [pool, expected] of [
       [wanted(), /refusing to empty the pool/],
       [poolEnvironment("lb", { a: "[fd00::1]:8443" }), /IPv4 addresses only/],
@@ -233,7 +232,7 @@ describe("f5.sh", () => {
     assert.deepEqual(changes, []);
   });
 
-  it("no login in a process list, and none printed", async () => {
+  it("the credentials appear neither in the process list nor in the output", async () => {
     const { output } = await set([m0, m1]);
     const seen = readFileSync(argv, "utf8") + output;
     assert.match(seen, /^curl .*members/m);
@@ -312,32 +311,32 @@ writeFileSync(${JSON.stringify(state)}, JSON.stringify(targets));
     );
   });
 
-  it("set again changes nothing", async () => {
+  it("a second `set` changes nothing", async () => {
     assertQuietSuccess(await set([m0, m1, m2, m3]));
     assert.deepEqual(verbs(), ["describe"]);
     assert.deepEqual(targets(), healthy(m0, m1, m2, m3));
   });
 
-  it("one fewer: verified only when it has drained", async () => {
+  it("a removal is verified only after the target has drained", async () => {
     assertQuietSuccess(await set([m0, m1, m2]));
     assert.deepEqual(targets(), healthy(m0, m1, m2));
     assert.deepEqual(verbs(), ["describe", "deregister", "describe"]);
   });
 
-  it("another instead: healthy before one is taken away", async () => {
+  it("a replacement is healthy before the old target is removed", async () => {
     holds({ [m1]: "healthy", [m2]: "healthy", [m3]: "healthy" });
     assertQuietSuccess(await set([m0, m1, m2]));
     assert.deepEqual(verbs(), ["describe", "register", "describe", "deregister", "describe"]);
     assert.deepEqual(targets(), healthy(m1, m2, m0));
   });
 
-  it("one that still drains is registered again", async () => {
+  it("a target that is still draining is registered again", async () => {
     holds({ [m0]: "healthy", [m1]: "draining" });
     assertQuietSuccess(await set([m0, m1]));
     assert.deepEqual(verbs(), ["describe", "register", "describe"]);
   });
 
-  it("nothing is taken away while one that stays is not healthy", async () => {
+  it("no target is removed while a remaining one is unhealthy", async () => {
     holds({ [m0]: "healthy", [m1]: "unhealthy", [m3]: "healthy" });
     const ran = await set([m0, m1], { AWS_WAIT: "1" });
     assert.equal(ran.code, 1);
@@ -364,7 +363,7 @@ writeFileSync(${JSON.stringify(state)}, JSON.stringify(targets));
     assert.deepEqual(targets(), healthy(m0, m1, m2, m3));
   });
 
-  it("no key in a process list", async () => {
+  it("the key does not appear in the process list", async () => {
     const { output } = await set([m0, m1]);
     const seen = readFileSync(argv, "utf8") + output;
     assert.match(seen, /^aws elbv2 deregister-targets/m);

@@ -1,4 +1,4 @@
-/** Which fault is due at which step: every kind in every phase that makes sense, at every step of a decommission. */
+/** Schedules the faults to inject: every kind, in every phase that applies, at every step of a retirement. */
 import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
 import {
   type FaultKind,
@@ -13,7 +13,7 @@ export interface StepFault {
   readonly kind: FaultKind;
 }
 
-/** Steps of a removal whose leaving host is there, leads etcd, and may hold the certificate authorities. */
+/** The steps of a retirement whose leaving host is reachable, leads etcd, and may hold the CAs. */
 export const struckSteps = [
   "MasterBackup:backup",
   "EtcdSnapshot:backup",
@@ -41,9 +41,9 @@ export const struckSteps = [
   "RetirementReport:report",
 ] as const;
 
-/** Not there in every decommission, or nothing is sent by which they could be struck in the middle. */
+/** Steps that not every retirement has, or that send no command during which a fault could be injected. */
 export const rareSteps: readonly string[] = [
-  // the leader's pod is off before its member is removed, and only a run that was cut off there leaves one behind
+  // The leader's pod is stopped before its member is removed, so this step follows only an interrupted run.
   "EtcdMembership:disable-manifest",
   "MasterConfig:put-back",
   "ServiceEndpoints:await-endpoints",
@@ -51,7 +51,7 @@ export const rareSteps: readonly string[] = [
   "RetirementReport:report",
 ];
 
-/** Whether both steps may be under way at once: then a run that ends may have ended at the faults of both. */
+/** Checks whether two steps may run concurrently. If so, a failed run may have been stopped by faults in both. */
 export function runSideBySide(step: string, other: string): boolean {
   const stageOf = (name: string): string | undefined => {
     const kind = (resourceChain as readonly ResourceKind[]).find(({ type }) => name.startsWith(`${type}:`));
@@ -66,11 +66,11 @@ export function runSideBySide(step: string, other: string): boolean {
 const leavesStepOpen = (phase: FaultPhase, kind: FaultKind): boolean =>
   phase === "before" || (phase === "in" && ["fail", "hang", "disk-full"].includes(kind));
 
-/** `kinds`: every kind once at each step, in the middle of it, where most can go wrong; an hour instead of two. */
+/** `kinds` injects each fault only in the middle of each step, where most can go wrong. It takes one hour, not two. */
 const phases =
   process.env["OPENSHIFT_MASTERS_GRID"] === "kinds" ? (["in"] as const) : (["before", "in", "after"] as const);
 
-/** Faults that leave the step undone come first, so that one step meets them all; any other may finish it. */
+/** Faults that leave the step unfinished come first, so one step can get them all. Any other fault may finish it. */
 export const stepFaults: readonly StepFault[] = phases
   .flatMap((phase) => faultKinds.filter((kind) => phasesOf(kind).includes(phase)).map((kind) => ({ phase, kind })))
   .toSorted((a, b) => rank(a) - rank(b));
@@ -82,7 +82,7 @@ function rank({ phase, kind }: StepFault): number {
   return phase === "after" && kind === "kill-engine" ? 4 : 5;
 }
 
-/** `kill-engine before EtcdMembership 1 (remove-member)`, as a run prints it. */
+/** Parses a fault as a run prints it, such as `kill-engine before EtcdMembership 1 (remove-member)`. */
 export function faultPointIn(met: string): StepFault & { readonly step: string } {
   const [, kind, phase, resource = "", does = ""] = /^(\S+) (before|in|after) (\S+) \d+ \((.*)\)$/.exec(met) ?? [];
   const known = faultKinds.find((candidate) => candidate === kind);
@@ -90,11 +90,11 @@ export function faultPointIn(met: string): StepFault & { readonly step: string }
   return { kind: known, phase: phase as FaultPhase, step: `${resource}:${does}` };
 }
 
-/** What is still to be met, step by step. */
+/** Tracks the faults that still have to be injected at each step. */
 export class FaultSchedule {
   readonly #left = new Map<string, StepFault[]>(struckSteps.map((step) => [step, [...stepFaults]]));
 
-  /** For the next run: the next fault of each step, kinds that it has not met before the others. */
+  /** Returns each step's next fault for the next run. Kinds that the step has not had yet come first. */
   next(): string[] {
     return [...this.#left].flatMap(([step, left]) => {
       const whole = (kind: FaultKind) => left.filter((fault) => fault.kind === kind).length === phasesOf(kind).length;
@@ -103,12 +103,12 @@ export class FaultSchedule {
     });
   }
 
-  /** Is anything left to be met at one of these steps? */
+  /** Checks whether any of these steps still has a fault to inject. */
   isDue(at: readonly string[]): boolean {
     return at.some((step) => (this.#left.get(step) ?? []).length > 0);
   }
 
-  /** It was met, and is not asked for again. */
+  /** Marks a fault as injected, so that it is not scheduled again. */
   met({ step, phase, kind }: StepFault & { readonly step: string }): void {
     const left = this.#left.get(step) ?? [];
     this.#left.set(
@@ -117,7 +117,7 @@ export class FaultSchedule {
     );
   }
 
-  /** Steps at which something was not met; `in hang, after fail`. */
+  /** Returns the steps with faults that were never injected, each with a list such as `in hang, after fail`. */
   unmet(): [step: string, blows: string][] {
     return [...this.#left].flatMap(([step, left]) =>
       left.length === 0 ? [] : [[step, left.map(({ phase, kind }) => `${phase} ${kind}`).join(", ")]],

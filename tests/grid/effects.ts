@@ -1,19 +1,19 @@
 /**
- * What happened to the cluster for real, counted on the hosts: who is a member, how often the static pods of those that
- * stay were started, and whether etcd had a quorum all the time.
+ * Measures on the hosts what really happened to the cluster: its etcd members, how often the remaining masters' static
+ * pods were started, and whether etcd always had a quorum.
  */
 import type { ClientHttp2Session } from "node:http2";
 import { connectToEtcd, putKey, readKeys } from "../../lab/etcd-grpc.ts";
 import { memberIdsOn, runScriptOn } from "../lab/stack.ts";
 
 export interface ClusterEffects {
-  /** Ids of etcd's members. */
+  /** The ids of etcd's members. */
   readonly ids: readonly string[];
-  /** `master-1 api` → how often the kubelet has started it. */
+  /** How often the kubelet has started each container, keyed like `master-1 api`. */
   readonly starts: Readonly<Record<string, number>>;
 }
 
-/** The kubelet counts the starts of a container in the names of its logs. */
+/** The kubelet names a container's log files after its restart count. */
 const startsScript = `for d in /var/log/pods/kube-system_master-*/*/; do
   n=$(ls "$d" | sed -n 's/^\\([0-9][0-9]*\\)\\.log$/\\1/p' | sort -n | tail -n 1)
   [ -z "$n" ] || echo "$(basename "$d") $((n + 1))"
@@ -32,9 +32,9 @@ export async function effectsOn(staying: readonly string[]): Promise<ClusterEffe
 }
 
 /**
- * Effects beyond those of an undisturbed decommission of one master: there, one member goes, the API of each master
- * that stays is started once, and its controllers and etcd are not.
- * @param ended how often the controllers of a host ended by themselves meanwhile, and were started by the kubelet
+ * Lists the effects beyond those of an undisturbed retirement of one master, in which one member is removed, each
+ * remaining API server restarts once, and the controllers and etcd do not restart.
+ * @param ended how often each host's controllers exited on their own and were restarted by the kubelet
  */
 export function duplicatesBetween(
   before: ClusterEffects,
@@ -52,17 +52,17 @@ export function duplicatesBetween(
 }
 
 /**
- * Logs of controllers that ended by themselves, as they do when their API is away for long: told to end, the lab's say
- * nothing (lab/openshift/main.go).
+ * Finds the logs of controllers that exited on their own, as they do after a long API outage. When they are told to
+ * stop, the lab's controllers log nothing (see lab/openshift/main.go).
  */
 const endedScript = "grep -ls 'openshift (lab): ' /var/log/pods/kube-system_master-controllers*/*/*.log";
 
-/** There while a host is watched. */
+/** This file exists while a host is being watched. */
 const watchMarker = "/run/controllers-are-watched";
 
 /**
- * Counts how often the controllers of each host end by themselves. The kubelet deletes the log of one that ended as
- * soon as the next one has, so each host looks by itself all the time.
+ * Counts how often each host's controllers exit on their own. Each host polls continuously, because the kubelet deletes
+ * an exited container's log as soon as the next one exits.
  */
 export async function watchControllers(hosts: readonly string[]): Promise<{ stop(): Promise<Record<string, number>> }> {
   const logs = async (host: string, script: string): Promise<string[]> =>
@@ -84,19 +84,19 @@ export async function watchControllers(hosts: readonly string[]): Promise<{ stop
 }
 
 export interface QuorumGaps {
-  /** Seconds without any answer that needs a quorum, at most. */
+  /** The longest time, in seconds, without a response that requires a quorum. */
   readonly longest: number;
-  /** How often it was more than an election takes. */
+  /** The number of gaps that lasted longer than an election. */
   readonly lost: number;
 }
 
-/** Seconds without an answer after which the quorum counts as lost; an election takes 1 to 3 on the lab. */
+/** Seconds without a response after which the quorum counts as lost. An election takes 1 to 3 s in the lab. */
 const election = 10;
 
 /**
- * Asks the members that stay once a second for what only a quorum can answer: a read, as `etcdctl endpoint health`
- * does, and a write, since an etcd 3.2 whose leader has changed may answer no read for ten seconds while it goes on
- * writing.
+ * Sends the remaining members requests that need a quorum, once a second. It sends a read, like `etcdctl endpoint
+ * health`, and also a write, because after a leader change etcd 3.2 may answer no read for 10 s while writes still
+ * succeed.
  */
 export function watchQuorum(addresses: readonly string[]): { stop(): Promise<QuorumGaps> } {
   const sessions = new Map<string, ClientHttp2Session>();

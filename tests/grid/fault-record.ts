@@ -1,6 +1,6 @@
 /**
- * tests/grid/faults.json: what `npm run test:all` did to retirements, and how each got over it. docs/figures.md sums it
- * up.
+ * The schema of tests/grid/faults.json, which records the faults that `npm run test:all` injected and how each
+ * retirement recovered. docs/figures.md summarizes it.
  */
 import { z } from "zod";
 import { median } from "../../providers/formats/collections.ts";
@@ -14,27 +14,27 @@ const faultRow = z.strictObject({
   kind: z.enum(faultKinds),
   seen: z.string(),
   converged: z.string(),
-  /** Seconds; null: somebody had to do something by hand. */
+  /** The recovery time in seconds, or null if manual intervention was needed. */
   recovery: z.number().nullable(),
 });
 
 const faultRecord = z.strictObject({
   at: z.iso.date(),
-  /** What the runs were told to do, in words. */
+  /** A description of the faults that were requested. */
   asked: z.string(),
   runs: count,
   decommissions: count,
-  /** Writes that etcd acknowledged, and how many of them were lost. */
+  /** The number of writes that etcd acknowledged. `lostWrites` counts those that were lost. */
   acknowledged: count,
   lostWrites: count,
-  /** How often no member that stays answered for more than 10 s; the longest such time, in seconds. */
+  /** How often no remaining member responded for more than 10 s. `longestGap` is the longest gap in seconds. */
   quorumLost: count,
   longestGap: z.number(),
-  /** How often controllers ended by themselves, and were started by the kubelet: no effect of ours. */
+  /** How often controllers exited on their own and were restarted by the kubelet. Our program does not cause this. */
   endedControllers: count,
-  /** What was done twice. */
+  /** The effects that happened twice. */
   duplicates: z.array(z.string()),
-  /** Steps at which some kinds of faults were not met. */
+  /** The steps at which some kinds of faults were never injected. */
   unmet: z.record(z.string(), z.string()),
   faults: z.array(faultRow),
 });
@@ -42,12 +42,12 @@ const faultRecord = z.strictObject({
 export type FaultRow = z.infer<typeof faultRow>;
 export type FaultRecord = z.infer<typeof faultRecord>;
 
-/** @throws Error for a text that is no whole record */
+/** @throws Error if the text is not a complete record */
 export const readFaultRecord = (text: string): FaultRecord => faultRecord.parse(JSON.parse(text));
 
 export const writeFaultRecord = (record: FaultRecord): string => `${JSON.stringify(record, null, 1)}\n`;
 
-/** The figures, as docs/figures.md has them. */
+/** Formats the figures as they appear in docs/figures.md. */
 export function faultSummary({ faults, runs, decommissions, acknowledged, lostWrites }: FaultRecord): string[] {
   const times = faults.flatMap(({ recovery }) => recovery ?? []);
   const number = (value: number): string => value.toLocaleString("en");

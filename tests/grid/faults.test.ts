@@ -1,14 +1,13 @@
 /**
- * `npm run test:all`: every fault at every step. Labs of five masters, two of which are retired one after the other,
- * each the leader of etcd and the holder of both certificate authorities; as many as are needed until nothing is left
- * to be met. Every run of `up` is given the next fault of each step; it ends at the first that it does not get over by
- * itself, and the next run goes on, until one is not stopped any more. Clients write to etcd all the time. What
- * happened is written to faults.json.
+ * Injects every fault at every step, as part of `npm run test:all`. Each lab has five masters. Two are retired in turn,
+ * each while it leads etcd and holds both CAs. New labs are started until all faults have been injected. Each `up` gets
+ * the next fault of every step, and stops at the first that it cannot recover from. The next `up` continues, until one
+ * succeeds. Clients write to etcd throughout. The results are written to faults.json.
  *
- * What it costs: 15 faults a step, those after which the step is still to be done all in the first decommission: 150 to
- * 250 runs of 8 to 15 s; each of the others is the last that a step meets in its decommission. Two hours on two
- * processors, one with `OPENSHIFT_MASTERS_GRID=kinds`. `OPENSHIFT_MASTERS_GRID_MINUTES` ends it earlier, and with
- * `OPENSHIFT_MASTERS_GRID_GO_ON` it goes on from what faults.json tells of the sittings before.
+ * There are 15 faults per step. Those that leave the step unfinished are all injected in the first retirement, which
+ * takes 150 to 250 runs of 8 to 15 s. A step gets only one of the others per retirement. The whole test takes two hours
+ * on two CPUs, or one hour with `OPENSHIFT_MASTERS_GRID=kinds`. `OPENSHIFT_MASTERS_GRID_MINUTES` sets a time limit, and
+ * `OPENSHIFT_MASTERS_GRID_GO_ON` resumes from the results in faults.json.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -26,15 +25,15 @@ import { type FaultRow, faultSummary, readFaultRecord, writeFaultRecord } from "
 import { type MetFault, type WatchedRun, metFaultsIn } from "./observed.ts";
 
 const recordFile = join(import.meta.dirname, "faults.json");
-/** Minutes after which no more faults are asked for: what is left is told as not met. */
+/** After this many minutes, no more faults are injected, and the rest are reported as `unmet`. */
 const enough = Number(process.env["OPENSHIFT_MASTERS_GRID_MINUTES"] ?? "100");
 const asked = `${process.env["OPENSHIFT_MASTERS_GRID"] === "kinds" ? "every kind in the middle of every step" : "every kind before, in and after every step"}, for ${enough} minutes at most`;
 const isOver = (): boolean =>
   Date.now() - gridStarted > enough * 60_000 ||
   !schedule.isDue(struckSteps.filter((step) => !rareSteps.includes(step)));
-/** Runs of one decommission, at most. */
+/** The limit on runs for one retirement. */
 const most = 250;
-/** At most: of the faults after which a step is done, it meets one in each decommission. */
+/** Several labs are needed, because each retirement can inject only one of the faults that finish a step. */
 const labs = 7;
 const fiveMasters = labHosts(5);
 
@@ -61,7 +60,7 @@ if (process.env["OPENSHIFT_MASTERS_GRID_GO_ON"] !== undefined) {
 const duplicates: string[] = [];
 const gridStarted = Date.now();
 
-/** `up`, with the time of what it prints. */
+/** Runs `up`, and records when each part of its output arrived. */
 async function watchRun(stack: TestStack, faults: readonly string[]): Promise<WatchedRun> {
   const started = Date.now();
   const marks: { at: number; length: number }[] = [];
@@ -72,16 +71,16 @@ async function watchRun(stack: TestStack, faults: readonly string[]): Promise<Wa
   return { ...ran, marks };
 }
 
-/** Archives have a new name in every run. */
+/** Removes the run id from archive names, which differs in every run. */
 const nameless = (text: string): string => text.replaceAll(/-\d{8}-\d{6}-[0-9a-f]{6}/g, "");
 
-/** Whether the next run did the step `again`, something `more` of its resource, or `not` even that. */
+/** Returns whether the next run repeated the step ("again"), did other steps of its resource ("more"), or neither. */
 function doneNext(met: MetFault, next: WatchedRun): "again" | "more" | "not" {
   if (met.label !== "" && nameless(next.output).includes(`${nameless(met.label)} …`)) return "again";
   return new RegExp(`\\[${met.step.split(":")[0]}[^\\]]*\\] \\d+/\\d+ `).test(next.output) ? "more" : "not";
 }
 
-/** The fault that ended a run, judged by the run that followed. */
+/** Builds the result row for a fault. If the fault stopped its run, the next run shows how it recovered. */
 function judged(met: MetFault, next: WatchedRun | undefined): FaultRow {
   const { step, phase, kind, seen, inRun } = met;
   if (inRun !== undefined) return { step, phase, kind, seen, converged: "in the same run", recovery: inRun };
@@ -94,7 +93,7 @@ function judged(met: MetFault, next: WatchedRun | undefined): FaultRow {
   return { step, phase, kind, seen, converged, recovery: metFaultsIn(next)[0]?.at ?? next.took };
 }
 
-/** Runs one retirement with faults until it finishes. @throws Error when runs without a fault fail twice in a row */
+/** Runs one retirement with faults until it finishes. Throws if two runs in a row fail without a fault. */
 async function struck(stack: TestStack): Promise<void> {
   let open: MetFault[] = [];
   let failures = 0;
@@ -103,7 +102,7 @@ async function struck(stack: TestStack): Promise<void> {
     const run = await watchRun(stack, isOver() ? [] : schedule.next());
     if (run.code === -1) await stack.cancel();
     const met = metFaultsIn(run);
-    // a run that fails without any fault may do so once: what the fault before it began may have to end first
+    // One failure without a fault is allowed, because a command from the previous run may still have to finish.
     if (run.code !== 0 && met.length === 0) {
       failures += 1;
       console.log(`a run without a fault failed:\n${run.output.slice(-3000)}`);
@@ -126,10 +125,10 @@ async function struck(stack: TestStack): Promise<void> {
   }
 }
 
-/** One master leaves; what that did to the cluster is counted. */
+/** Retires one master, and counts the effects on the cluster. */
 async function retireMaster(stack: TestStack, leaving: string, staying: readonly string[]): Promise<void> {
   await makeLeader(leaving);
-  // a follower whose question was on its way to a leader that ended answers no read for ten seconds
+  // A follower that had forwarded a read to a leader that then stopped answers no reads for ten seconds.
   await allHealthy([...staying, leaving]);
   const before = await effectsOn(staying);
   const at = (host: string): string => fiveMasters[host] ?? "";
@@ -157,7 +156,7 @@ async function retireMaster(stack: TestStack, leaving: string, staying: readonly
   await endState(stack, leaving, staying);
 }
 
-/** That of an undisturbed run. */
+/** Asserts that the final state equals that of an undisturbed run. */
 async function endState(stack: TestStack, leaving: string, staying: readonly string[]): Promise<void> {
   assert.match((await stack.up()).output, /19 unchanged/);
   assert.equal((await runScriptOn(staying[0] ?? "", "oc get nodes -o name | wc -l")).output, `${staying.length}\n`);
@@ -195,25 +194,25 @@ after(() => {
   console.log(`for docs/figures.md: ${faultSummary(record).join("; ")}`);
 });
 
-/** A lab that failed is left as it is, for whoever looks. */
+/** A lab that failed is left untouched, for debugging. */
 let hasFailed = false;
 
-/** A lab of five, two of which are retired. */
+/** Starts a lab with five masters, and retires two of them with faults. */
 async function labStruck(name: string): Promise<void> {
   await resetLab({ masters: 5 });
   const stack = await TestStack.create(name, 5);
-  // a rehearsal in each of so many runs would cost hours, and none of the faults strikes there
+  // A test restore in each of these runs would take hours, and no fault is injected into it.
   stack.edit((text) => text.replace(/^( +)keep: 7$/m, "$1keep: 7\n$1rehearsal: false"));
   const adopted = await stack.up();
   assert.equal(adopted.code, 0, adopted.output.slice(-4000));
   stack.acknowledge("even-members");
   await retireMaster(stack, "master-0", ["master-1", "master-2", "master-3", "master-4"]);
-  // which holds the authorities since
+  // master-1 now holds the CAs.
   if (!isOver()) await retireMaster(stack, "master-1", ["master-2", "master-3", "master-4"]);
 }
 
 for (let lab = 1; lab <= labs; lab += 1)
-  test(`lab ${lab}: every fault at every step, and each decommission comes to the end of an undisturbed one`, async (t) => {
+  test(`lab ${lab}: with every fault at every step, each retirement reaches the same state as an undisturbed one`, async (t) => {
     if (hasFailed || isOver()) {
       t.skip(hasFailed ? "a lab before it failed" : "everything was met, or the minutes are over");
       return;
@@ -223,7 +222,7 @@ for (let lab = 1; lab <= labs; lab += 1)
     hasFailed = false;
   });
 
-test("every fault was resumed by a plain up; nothing was done twice, no quorum and no acknowledged write was lost", () => {
+test("a plain up recovered from every fault, nothing was done twice, and no quorum or acknowledged write was lost", () => {
   assert.deepEqual(
     rows.filter(({ recovery }) => recovery === null),
     [],
@@ -233,7 +232,7 @@ test("every fault was resumed by a plain up; nothing was done twice, no quorum a
   assert.ok(totals.acknowledged > 1000);
 });
 
-test("every step met every kind of fault", () => {
+test("every kind of fault was injected at every step", () => {
   const missing = struckSteps
     .filter((step) => !rareSteps.includes(step))
     .flatMap((step) =>

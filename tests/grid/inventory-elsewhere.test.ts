@@ -1,6 +1,6 @@
 /**
- * A folder of inventories, INI and YAML, on an administrator's host: adopted, and a lost master put back by the run
- * that takes a fresh set of backups.
+ * Tests a folder of INI and YAML inventories on an administrator's host. After adoption, a master that went missing
+ * from them is restored by the run that takes a new backup set.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { TestStack, runScriptOn } from "../lab/stack.ts";
 
 const admin = "node-0";
 const remoteFolder = "/srv/it's an inventory";
-/** In Ansible's order: the INI names the group that the YAML declares. */
+/** The files are in Ansible's load order. The INI file refers to a group that the YAML file declares. */
 const [yaml, ini] = [`${remoteFolder}/01-etcd.yml`, `${remoteFolder}/02-hosts`] as const;
 const qualifiedMasters = [0, 1, 2].map((n) => qualifiedName(`master-${n}`));
 const etcdText = `all:
@@ -24,7 +24,7 @@ ${qualifiedMasters.map((name, n) => `        ${name}: { etcd_note: "a # ${n}" } 
 let stack: TestStack;
 let iniText: string;
 
-/** In single quotes, for the shell there. */
+/** Quotes the text for the remote shell. */
 const quotedWord = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 async function runOnAdmin(script: string): Promise<string> {
   const { code, output } = await runScriptOn(admin, script);
@@ -50,9 +50,9 @@ before(async () => {
   assert.deepEqual([seen["masters"], seen["etcd"]], [qualifiedMasters, qualifiedMasters]);
 });
 
-test("a master that somebody lost comes back into both files, by the run with another stamp; nothing else of them changes", async () => {
+test("a run with a new stamp restores a missing master to both files, and changes nothing else in them", async () => {
   const without = (text: string): string => text.replaceAll(/^ *master-1\.example\.com.*\n/gm, "");
-  // as an earlier run keeps it
+  // This imitates the copy that an earlier run keeps.
   for (const [path, text] of [
     [ini, iniText],
     [yaml, etcdText],

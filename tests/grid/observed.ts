@@ -1,34 +1,34 @@
-/** What a run with faults shows: which were met, what was seen of each, and whether the run itself got over it. */
+/** Parses a run's output for the faults that were injected, their symptoms, and whether the run itself recovered. */
 import { faultPattern } from "../lab/stack.ts";
 import { type StepFault, faultPointIn, runSideBySide } from "./blows.ts";
 
-/** A run of `up`, with the time of what it printed. */
+/** A run of `up`, with timestamps for its output. */
 export interface WatchedRun {
-  /** -1: pulumi was killed. */
+  /** The exit code, or -1 if pulumi was killed. */
   readonly code: number;
   readonly output: string;
-  /** Seconds. */
+  /** The duration in seconds. */
   readonly took: number;
-  /** Seconds from the start at which so many characters had come. */
+  /** The length of the output over time. `at` is in seconds since the start. */
   readonly marks: readonly { readonly at: number; readonly length: number }[];
 }
 
 export interface MetFault extends StepFault {
   readonly step: string;
-  /** The step's line, `host: title`; empty where the output does not tell it. */
+  /** The step's line, `host: title`. Empty if the output does not show it. */
   readonly label: string;
-  /** Seconds from the start of its run. */
+  /** The time of the fault, in seconds since the start of its run. */
   readonly at: number;
-  /** One line. */
+  /** The symptom, as one line. */
   readonly seen: string;
-  /** Seconds in which this very run got over it; undefined: it ended there. */
+  /** The seconds that the same run needed to recover. Undefined if the fault stopped the run. */
   readonly inRun: number | undefined;
 }
 
-/** Pulumi tells everything once more at the end of a run that failed. */
+/** Drops the diagnostics, in which Pulumi repeats all output at the end of a failed run. */
 const live = (output: string): string => output.split(/^Diagnostics:/m)[0] ?? "";
 
-/** Every fault once, in the order in which they were met. */
+/** Returns each injected fault once, in order of occurrence. */
 export function metFaultsIn(run: WatchedRun): MetFault[] {
   const text = live(run.output);
   const found = [...text.matchAll(faultPattern)];
@@ -39,7 +39,7 @@ export function metFaultsIn(run: WatchedRun): MetFault[] {
     const type = point.step.split(":")[0] ?? "";
     const number = / (\d+) \(/.exec(match[1] ?? "")?.[1] ?? "";
     const rest = text.slice(match.index, found[n + 1]?.index);
-    // other hosts' steps may go on beside it
+    // Steps on other hosts may run concurrently with this one.
     const over = new RegExp(
       `\\[${type}[^\\]]*\\] (?:${number}/\\d+ done in|the answer was lost; the hosts show it done)`,
     );
@@ -64,8 +64,8 @@ const labelBefore = (text: string, type: string, number: string): string =>
   [...text.matchAll(new RegExp(`\\[${type}[^\\]]*\\] ${number}/\\d+ (.*?) …$`, "gm"))].at(-1)?.[1] ?? "";
 
 /**
- * @param ended the run, if it ended at this fault
- * @param after all that it printed since
+ * @param ended the run, if this fault stopped it
+ * @param after everything that the run printed after the fault
  */
 function seenOf(rest: string, ended: WatchedRun | undefined, after: string): string {
   const message = /the answer was lost \(.*|the answer to .* was lost.*|no answer to .*/.exec(rest)?.[0];
@@ -78,7 +78,7 @@ function seenOf(rest: string, ended: WatchedRun | undefined, after: string): str
   );
 }
 
-/** The host's last lines are none of this line. */
+/** Shortens a message, and drops the lead-in to the host's last output lines. */
 const short = (text: string): string => {
   const message = text.replace(/; last lines:\s*$/, "");
   return (message.length > 240 ? `${message.slice(0, 240)}…` : message).trim();

@@ -1,6 +1,6 @@
 /**
- * The masters that stay restart their APIs: those whose controllers lead come last, and one that does not come back
- * says why while there is still time to mend it.
+ * Tests the API restarts on the remaining masters. The master whose controllers lead restarts last. If an API does not
+ * come back, the reason is shown while there is still time to repair it.
  */
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
@@ -14,13 +14,13 @@ import { assertNothingToDo } from "./members.ts";
 import { type PulumiRun, TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 const runOc = (words: string) => runScriptOn("master-0", `KUBECONFIG=/etc/origin/master/admin.kubeconfig oc ${words}`);
-/** What an API needs to start, and does not miss while it runs. */
+/** An API server needs this file to start, but keeps running without it. */
 const etcdClientKey = "/etc/origin/master/master.etcd-client.key";
 let stack: TestStack;
 let ran: PulumiRun;
 let startTimes: ReadonlyMap<string, string>;
 
-/** How often the containers of the masters' pods were started again. */
+/** Returns the restart counts of the containers in the masters' pods. */
 async function restarts(): Promise<ReadonlyMap<string, string>> {
   const each = '{range .items[*]}{.metadata.name}={.status.containerStatuses[0].restartCount}{"\\n"}{end}';
   const { output } = await runOc(`get pods -n kube-system -o jsonpath='${each}'`);
@@ -43,7 +43,7 @@ test("under the real engine, a preview queries the leaving master once, and not 
   assert.equal(readFileSync(path, "utf8").match(/master-3\.example\.com: asking for the state/g)?.length, 1);
 });
 
-test("an API that does not come back says why on a line that stays; once that is mended, the run goes on by itself", async () => {
+test("the reason why an API does not come back stays on screen, and the run continues once it is repaired", async () => {
   startTimes = await restarts();
   await runScriptOn("master-1", `mv ${etcdClientKey} ${etcdClientKey}.away`);
   let mended: Promise<PulumiRun> | undefined;
@@ -61,7 +61,7 @@ test("an API that does not come back says why on a line that stays; once that is
   assert.match(words, /master\.etcd-client\.key: no such file/);
 });
 
-test("… the master whose controllers lead was the last, and theirs alone ended", async () => {
+test("… the master whose controllers lead restarted last, and only its controllers exited", async () => {
   const order = [...ran.output.matchAll(/\] \d+\/\d+ (master-\d)\.example\.com: restart api/g)].map(([, name]) => name);
   assert.deepEqual(order, ["master-1", "master-2", "master-0"]);
   const now = await restarts();
@@ -78,7 +78,7 @@ test("… each API is a new pod, and the manifests' folder has no other file", a
   assert.equal(output, "apiserver.yaml\ncontroller.yaml\netcd.yaml\n1\n");
 });
 
-test("a manifest that cannot be replaced stays as it is, and master-restart restarts that API", async () => {
+test("a manifest that cannot be replaced is left unchanged, and master-restart restarts that API", async () => {
   const manifest = "/etc/origin/node/pods/apiserver.yaml";
   const read = async (): Promise<string> => (await runScriptOn("master-2", `cat ${manifest}`)).output;
   const text = await read();

@@ -1,4 +1,4 @@
-/** Archives and snapshots of the lab's real masters, below /backup-test-e. */
+/** Tests archives and snapshots of the lab's real masters, which are written below /backup-test-e. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import {
@@ -56,7 +56,7 @@ const modeOf = (path: string) => (statSync(path).mode & 0o7777).toString(8);
 const hostModes = async (host: RemoteHost, ...paths: string[]) =>
   (await host.run(sh`stat -c %a -- ${paths}`, quick)).stdout.trim().split("\n");
 
-/** Everything below the paths: name, kind, mode, owner, link, and the hash of each file. */
+/** Lists everything below the paths, with name, type, mode, owner, link target and each file's hash. */
 const walk = (paths: readonly string[]) => sh`for path in ${paths.map((p) => p.slice(1))}; do
   [ -e "$path" ] || continue
   find "$path" -printf '%p|%y|%m|%U:%G|%l\\0'; find "$path" -type f -print0 | xargs -0r sha256sum -z
@@ -70,7 +70,7 @@ function extract(archive: string): { folder: string; walk: (paths: readonly stri
 const onHost = async (host: RemoteHost, paths: readonly string[]) =>
   (await host.ask(`cd / && ${walk(paths)}`, quick)).bytes.toString("latin1");
 
-/** The host, its scripts changed on the way. */
+/** Wraps the host so that its scripts are modified before they are sent. */
 const meddled = (host: RemoteHost, options: { run: (s: string) => string }): RemoteHost => ({
   name: host.name,
   address: host.address,
@@ -80,10 +80,10 @@ const meddled = (host: RemoteHost, options: { run: (s: string) => string }): Rem
   hold: (s, r) => host.hold(s, r),
 });
 
-/** Declares the tests, for a lab that is up. */
+/** Declares the tests. The lab must be running. */
 export function backupTests(): void {
   after(async () => {
-    // First: it holds copies of keys, and the hosts may be gone by now.
+    // Clean this up first, because it holds copies of keys, and the hosts may be gone by now.
     rmSync(local, { recursive: true });
     const clean = sh`rm -rf -- ${directory}; rmdir /backup-test-e 2>/dev/null || :`;
     await Promise.allSettled(hosts.map((h) => h.run(clean, quick)));
@@ -91,7 +91,7 @@ export function backupTests(): void {
   });
 
   describe("a master's archive", () => {
-    test("equals the host: names, modes, owners, links, hashes", async () => {
+    test("matches the host in names, modes, owners, links and hashes", async () => {
       const record = await backupMaster(first, order("equal"));
       const { folder, walk: here } = extract(record.archive);
       const there = await onHost(first, masterContent.paths);
@@ -109,7 +109,7 @@ export function backupTests(): void {
         );
     });
 
-    test("is private on both sides, verified, and explained by a manifest with every file's hash", async () => {
+    test("is private on both machines, verified, and described by a manifest with every file's hash", async () => {
       const record = await backupMaster(first, order("private"));
       const [here, there] = [join(local, "archive", first.name), `${directory}/${first.name}`];
       assert.deepEqual([record.archive, manifestPath(record.archive)].map(modeOf), ["600", "600"]);
@@ -133,7 +133,7 @@ export function backupTests(): void {
       assert.deepEqual(hashes, counted);
     });
 
-    test("etcd's configuration alone", async () => {
+    test("can contain only etcd's configuration", async () => {
       const record = await backupEtcdConfig(second, order("whole"));
       assert.equal(extract(record.archive).walk(["/etc/etcd"]), await onHost(second, ["/etc/etcd"]));
       assert.match(record.archive, /etcd-config-master-1\.example\.com-20261123-whole\.tar\.gz$/);
@@ -154,7 +154,7 @@ export function backupTests(): void {
 
     const flawIn = (path: string) => snapshotFlaw(createReadStream(path) as AsyncIterable<Buffer>);
 
-    test("v3 and v2, verified on the copies; nothing stays in etcd's folder", async () => {
+    test("saves v3 and v2 data, verifies the copies, and leaves nothing in etcd's folder", async () => {
       const options = await snapshot("both", { v2: true });
       const record = await takeSnapshot(second, options);
       assert.equal(await flawIn(record.archive), undefined);
@@ -173,7 +173,7 @@ export function backupTests(): void {
     });
 
     for (const via of ["master-exec", "oc-exec"] as const)
-      test(`in the pod by ${via}`, async () => {
+      test(`can be taken inside the pod with ${via}`, async () => {
         const pod = `master-etcd-${second.name}`;
         if (via === "oc-exec")
           await eventually(`the API shows ${pod}`, 120, async () => {
@@ -186,7 +186,7 @@ export function backupTests(): void {
         assert.equal(await inEtcd(), "member\n");
       });
 
-    test("flaws of a copy: cut, empty, a bit flipped, no trailer", async () => {
+    test("is rejected if the copy is truncated, empty, has a flipped bit or lacks its trailer", async () => {
       const { archive } = await takeSnapshot(second, await snapshot("flaws"));
       const whole = readFileSync(archive);
       const copy = join(local, "copy.db");
@@ -233,7 +233,7 @@ export function backupTests(): void {
       ["several endpoints", { endpoint: "https://a:1,https://b:1" }, String, /not exactly one endpoint/],
     ];
     for (const [what, over, run, message] of refused)
-      test(`refused: ${what}`, async () => {
+      test(`is refused: ${what}`, async () => {
         const name = `bad-${refused.findIndex(([w]) => w === what)}`;
         await assert.rejects(takeSnapshot(meddled(second, { run }), await snapshot(name, over)), message);
         assert.equal(await inEtcd(), "member\n");
@@ -243,7 +243,7 @@ export function backupTests(): void {
         );
       });
 
-    test("ended in the middle by its deadline: nothing stays in etcd's folder", async () => {
+    test("leaves nothing in etcd's folder if its deadline interrupts it", async () => {
       const slow = meddled(second, {
         run: (s) => s.replace("\nstatus=", "\nls -A /var/lib/etcd >&2; sleep 30; status="),
       });
@@ -257,7 +257,7 @@ export function backupTests(): void {
       assert.equal((await second.run(sh`ls -A ${directory}/${second.name} | grep ended || :`, quick)).stdout, "");
     });
 
-    test("a trailer that does not fit is refused although both hashes agree", async () => {
+    test("is refused if its trailer does not match, even though both hashes agree", async () => {
       const script = (s: string) =>
         s.replace("\nchmod 600 --", '\nprintf x | dd of="$part" bs=1 seek=5000 conv=notrunc 2>/dev/null\nchmod 600 --');
       await assert.rejects(takeSnapshot(meddled(second, { run: script }), await snapshot("rotten")), /its content has/);

@@ -1,6 +1,6 @@
 /**
- * A cluster behind a bastion whose inventory holds nothing but aliases: addresses, users and keys stand in `host_vars`,
- * `group_vars` and `~/.ssh/config`. The installed package writes its project, adopts it and retires a master.
+ * Tests a cluster behind a bastion, whose inventory has only aliases. Addresses, users and keys are in `host_vars`,
+ * `group_vars` and `~/.ssh/config`. The installed package creates the project, adopts the cluster and retires a master.
  */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -20,13 +20,13 @@ test("init, preview and up work as `ssh` and `ansible-inventory` do", onlyWithAl
   const { "node-0": bastion = "", ...hosts } = await resetLab({ masters: 4 });
   const [home, where] = [makeProjectFolder("home"), makeProjectFolder("project")];
   for (const key of ["master", "lb", "node"]) keygen(join(home, key), "ed25519");
-  // each kind of host takes its own key, only for ops, and only from the bastion
+  // Each kind of host accepts only its own key, only for the user ops, and only from the bastion.
   for (const host of [...Object.keys(hosts), "node-0"]) {
     const key = readFileSync(join(home, host.replace(/-\d$/, ".pub")), "utf8");
     const line = host === "node-0" ? key : `from="${bastion}" ${key}`;
     assertSucceeded(await runScriptOn(host, sh`mkdir -p ~ops/.ssh && printf %s ${line} >~ops/.ssh/authorized_keys`));
   }
-  // as a keepalived pair: lb-0 holds the shared address, and lb-1 binds nothing else
+  // This imitates a keepalived pair: lb-0 holds the shared address, and lb-1 binds no other address.
   const shared = "192.168.55.7";
   changeNetworkOf("lb-0", "ip", "address", "add", `${shared}/24`, "dev", "eth0");
   changeNetworkOf("lb-1", "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind");
@@ -63,7 +63,7 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
   assert.match(preview, /etcd\.conf line \d+ is neither a setting nor a comment/);
   assert.doesNotMatch(preview, /host-gone|is not declared/);
 
-  // under this name only its host_vars tie it to the inventory
+  // Under this name, only its host_vars link the host to the inventory.
   edit(/ocp-m3:/, "master-3.example.com:");
   edit(/(lb-\d: \{.*) \}/g, "$1, drain: 2 }");
   edit(/path: \.\/hosts/, "$&, moveHostVars: true");

@@ -1,18 +1,18 @@
-/** A master's own processes, whose names and command lines differ between the lab's programs and real ones. */
+/** Inspects a master's control plane processes, whose names and command lines differ between the lab and real 3.11. */
 import { eventually, runScriptOn } from "./stack.ts";
 
-/** All names that they have. */
+/** All the names that these processes may have. */
 export const controlPlaneProcesses = "openshift 3.11 kube-apiserver kube-controller-manager kube-scheduler etcd";
 
 /**
- * Shell: the id of the process that answers the API's clients; fails without one. The lab's own has a second one behind
- * it, at 127.0.0.2.
+ * Prints the pid of the process that serves API clients, or fails if there is none. It ignores the second process that
+ * the lab's API has at 127.0.0.2.
  */
 export const apiProcessScript = `ss -Hltnp 'sport = :8443 and not src 127.0.0.2' | grep -oP 'pid=\\K\\d+'`;
 
 /**
- * The lab's own API has the URLs on its command line. A real one has read them in its file when it started, so the file
- * must be older.
+ * The lab's API has the URLs on its command line. A real API read them from its configuration file at startup, so the
+ * file must be older than the process.
  */
 const script = `set -e
 pid=$(${apiProcessScript}) file=/etc/origin/master/master-config.yaml
@@ -21,7 +21,7 @@ started=$(($(date +%s) - $(ps -o etimes= -p $pid)))
 [ $started -ge $(stat -c %Y $file) ] || { echo "$file is newer than the API"; exit 1; }
 echo "--etcd-servers=$(awk '/^[^ #]/ { inside = /^etcdClientInfo:/ } inside && $1 == "-" { print $2 }' $file | paste -sd,)"`;
 
-/** The URLs of etcd with which the API of a master runs. */
+/** Returns the etcd URLs that a master's running API server uses. */
 export async function etcdOfApi(host: string): Promise<string[]> {
   const { code, output } = await runScriptOn(host, script);
   const urls = /^--etcd-servers=(\S+)\n$/.exec(output)?.[1];
@@ -30,13 +30,13 @@ export async function etcdOfApi(host: string): Promise<string[]> {
   return urls.split(",");
 }
 
-/** The master of each lease of the controllers, as the API of this one tells. */
+/** Returns the master that holds each controller lease, according to this host's API. */
 export async function leaseHoldersOn(host: string): Promise<string[]> {
   const { output } = await runScriptOn(host, "oc get configmaps -n kube-system -o yaml");
   return [...output.matchAll(/"holderIdentity":"(master-\d)/g)].map(([, name = ""]) => name);
 }
 
-/** The others' controllers are away until this master holds all three leases. */
+/** Stops the other masters' controllers until this master holds all three leases. */
 export async function giveLeasesTo(master: string, others: readonly string[]): Promise<void> {
   const manifest = "/etc/origin/node/pods/controller.yaml";
   const wrong = async (): Promise<string | undefined> => {

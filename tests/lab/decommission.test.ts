@@ -1,6 +1,7 @@
 /**
- * The main job on real hosts: adopt, preview, 5→3 (the leader of etcd leaves, and a member that has another name than
- * its host), nothing to do, drift, 3→2, destroy. One lab, one decommission for many assertions.
+ * The main scenario on real hosts: adopt, preview, go from five masters to three, repair drift, go to two, destroy. The
+ * leaving masters include the etcd leader, and a member whose name differs from its host's. Many assertions share one
+ * lab and one retirement.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -47,10 +48,10 @@ import {
 const threeStaying = ["master-0", "master-1", "master-2"];
 const leaving = ["master-3", "master-4"];
 const everyone = [...threeStaying, ...leaving, "lb-0", "lb-1", "node-0"];
-/** What the member of master-4 calls itself. */
+/** The name of master-4's etcd member. */
 const otherName = "etcd-of-the-fifth";
 const stayers = [...threeStaying, "node-0"];
-/** A pool that two of the staying masters serve alone: one of them is all it has while the other restarts. */
+/** A pool with only two of the remaining masters, so that it depends on one while the other restarts. */
 const poolOfTwo = `
 listen api-of-two
     bind *:9443
@@ -59,9 +60,7 @@ listen api-of-two
     server two0 192.168.55.8:8443 check
     server two1 192.168.55.12:8443 check
 `;
-/**
- * Since when docker runs: a restart of flanneld takes it along, and with it every container, unless that is prevented.
- */
+/** Returns docker's start time. Unless prevented, a restart of flanneld also restarts docker and every container. */
 const dockerSince = async (host: string): Promise<string> => {
   const { output } = await runScriptOn(host, "systemctl show docker -p ActiveState -p ActiveEnterTimestampMonotonic");
   assert.match(output, /ActiveState=active/, host);
@@ -72,15 +71,15 @@ let stack: TestStack;
 let clients: LoadResult;
 let inside: ServiceLoadResult;
 let written: WriteResult;
-/** What the run that retired them printed. */
+/** The output of the run that retired the two masters. */
 let shown = "";
-/** The plan of it, as it was previewed, and what the run did. */
+/** The previewed plan of that run, which is compared with what the run did. */
 const planFile = join(stackFiles.config, "..", "plan.json");
 let approvedPlan: PlanDocument;
 let effects: ObservedEffects;
-/** As a template leaves it: the engine would take it for a colour tag of its own. */
+/** This looks like leftover template syntax, which the engine would mistake for one of its colour tags. */
 const colleague = "# <{%if managed%}> a colleague was here\n";
-/** What the lab plants where secrets are, and keys. */
+/** Matches private keys, and the marker that the lab plants wherever secrets are. */
 const secret = /LABCANARY|BEGIN [A-Z ]*PRIVATE KEY/;
 
 before(async () => {
@@ -96,11 +95,11 @@ before(async () => {
   await runScriptOn("lb-0", `echo '${poolOfTwo}' >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy`);
   await runScriptOn("lb-1", `echo '${colleague.trim()}' >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy`);
   stack = await TestStack.create("decommission", 5);
-  // requests from before the drain are answered by then, however busy the machine
+  // By then, requests from before the drain have been answered, however busy the machine is.
   stack.edit((text) => text.replaceAll("drain: 2", "drain: 5"));
 });
 
-test("wrong configuration is refused with the key, the value and what is expected", onlyWithAll, async () => {
+test("an invalid configuration is refused with the key, the value and what is expected", onlyWithAll, async () => {
   const text = readFileSync(stack.config, "utf8");
   stack.edit((config) =>
     config.replace("192.168.55.21", "192.168.55.999").replace("acknowledge: []", "acknowledge: [yolo]"),
@@ -122,7 +121,7 @@ test("wrong configuration is refused with the key, the value and what is expecte
 test("the lab has no route to the outside, and unknown names fail at once on hosts and in pods", () =>
   assertLabIsClosed(everyone));
 
-/** How many pieces each of some answers came in, on one connection. */
+/** Returns the number of chunks in which each of several responses arrived on one connection. */
 async function pieces(host: string, answers: number): Promise<number[]> {
   const socket = connect({ host, port: 8443, rejectUnauthorized: false });
   const seen: number[] = [];
@@ -144,7 +143,7 @@ async function pieces(host: string, answers: number): Promise<number[]> {
   return seen;
 }
 
-test("a short answer leaves the lab's API in one piece, as it leaves 3.11's: its end cuts none", async () => {
+test("the lab's API sends a short response in one chunk, like 3.11, so that a shutdown truncates none", async () => {
   assert.deepEqual(await pieces("192.168.55.8", 50), Array<number>(50).fill(1));
 });
 
@@ -161,7 +160,7 @@ test("the address of an API that keeps its lease is patched out of the kubernete
   await eventually("the service was without it", 120, async () => {
     const withdrawn = await runScriptOn("master-0", endpointScript(address));
     if (withdrawn.code !== 0) return withdrawn.output;
-    // its API may put it back at any moment, so every state since is read
+    // The API server may restore the address at any moment, so read every state since the patch.
     const since = `oc get --raw '${service}&watch=1&timeoutSeconds=1&resourceVersion=${version}'`;
     const { output } = await runScriptOn("master-0", since);
     const states = output.split("\n").filter((line) => line.includes('"addresses"'));
@@ -205,7 +204,7 @@ test("the first up adopts the cluster and touches nothing but the backups", asyn
   });
 });
 
-test("the doctor says of each master whether it could go, and what is to be accepted", async () => {
+test("doctor reports for each master whether it could be retired, and which risks to accept", async () => {
   const { hosts, masters, differences, expiringCertificates, unchecked } = await diagnosisOf(stack);
   assert.deepEqual([differences, expiringCertificates, unchecked, hosts.flatMap(({ faults }) => faults)].flat(), []);
   const ofPool = ["master-0.example.com", "master-1.example.com"];
@@ -220,7 +219,7 @@ test("the doctor says of each master whether it could go, and what is to be acce
   }
 });
 
-test("the backups are complete, private, on the host and off it", async () => {
+test("the backups are complete and private, both on the host and on this machine", async () => {
   const { backups, snapshot } = (await stack.outputs()) as {
     backups: Record<string, { path: string; archive: string; sha256: string }>;
     snapshot: { archive: string; path: string; sha256: string; keys: number };
@@ -276,7 +275,7 @@ test("a second up has nothing to do", onlyWithAll, async () => {
   assert.doesNotMatch(again.output, /updated|created/);
 });
 
-test("a copy that is gone and one that was altered are drift, and up mends both", onlyWithAll, async () => {
+test("a missing copy and an altered copy count as drift, and up repairs both", onlyWithAll, async () => {
   const { backups, snapshot } = (await stack.outputs()) as {
     backups: Record<string, { archive: string }>;
     snapshot: { archive: string };
@@ -297,7 +296,7 @@ test("a copy that is gone and one that was altered are drift, and up mends both"
   assert.match((await stack.up()).output, /19 unchanged/);
 });
 
-test("a preview of two masters fewer names every host's changes and leaves every host byte-identical", async () => {
+test("a preview of retiring two masters lists every host's changes, and leaves every host byte-identical", async () => {
   await makeLeader("master-3", "master-4");
   for (const going of leaving) stack.drop(going);
   const prints = await Promise.all(everyone.map(fingerprintOf));
@@ -310,7 +309,7 @@ test("a preview of two masters fewer names every host's changes and leaves every
   assert.match(seen.output, /-\s+server\s+master3 192\.168\.55\.21:8443 check/);
   assert.equal(new Set(seen.output.match(/etcdctl member remove [0-9a-f]{8,16}/g)).size, 2);
   assert.match(seen.output, /etcd 5→3: tolerates 1 failure, 2 before \(quorum 2\)/);
-  // the leader goes last; etcd 3.2 cannot move the leadership, so its pod is off before
+  // The leader is removed last. etcd 3.2 cannot transfer leadership, so its pod is stopped first.
   const [first, moved, last] = [
     seen.output.indexOf("etcdctl member remove"),
     seen.output.search(
@@ -359,23 +358,19 @@ test("without --diff a preview ends with the whole change on one screen", onlyWi
   assert.doesNotMatch(seen.output, /\$ etcdctl member remove/);
 });
 
-test(
-  "no secret of the cluster is in a preview as JSON, nor in what pulumi itself logs of one",
-  onlyWithAll,
-  async () => {
-    const words = ["preview", "--stack", stack.name, "--config-file", stack.config, "--non-interactive"];
-    for (const [more, atLeast] of [
-      [["--json", "--diff"], 10_000],
-      [["--logtostderr", "-v=9"], 1_000_000],
-    ] as const) {
-      const ran = await stack.pulumi(...words, ...more);
-      assertSucceeded(ran);
-      // the log tells what passes between engine and providers, the deltas of files among it
-      assert.ok(ran.output.length > atLeast && ran.output.includes("master-3.example.com"), `${ran.output.length}`);
-      assert.doesNotMatch(ran.output, secret, more.join(" "));
-    }
-  },
-);
+test("no cluster secret appears in a JSON preview, or in pulumi's own log of a preview", onlyWithAll, async () => {
+  const words = ["preview", "--stack", stack.name, "--config-file", stack.config, "--non-interactive"];
+  for (const [more, atLeast] of [
+    [["--json", "--diff"], 10_000],
+    [["--logtostderr", "-v=9"], 1_000_000],
+  ] as const) {
+    const ran = await stack.pulumi(...words, ...more);
+    assertSucceeded(ran);
+    // The log shows the traffic between the engine and the providers, including file diffs.
+    assert.ok(ran.output.length > atLeast && ran.output.includes("master-3.example.com"), `${ran.output.length}`);
+    assert.doesNotMatch(ran.output, secret, more.join(" "));
+  }
+});
 
 test(
   "a file that changed between preview --save-plan and up --plan is refused before anything is touched",
@@ -408,7 +403,7 @@ test(
 );
 
 test(
-  "a budget that appears after the rehearsal blocks the drain: told, put back as configured, and etcd is not touched",
+  "a PDB that appears after the dry run blocks the drain: it is reported, the master is put back, and etcd is untouched",
   onlyWithAll,
   async () => {
     const before = readFileSync(stack.config, "utf8");
@@ -428,7 +423,7 @@ test(
     assert.match(created?.output ?? ran.output.slice(-4000), /created/);
     assert.notEqual(ran.code, 0, ran.output.slice(-4000));
     assert.match(ran.output, /demo\/web-[^]*none-may-go/);
-    // one that was drained before has nothing to come back for: it stays out
+    // A master that was already drained has no reason to come back, so it stays out.
     const expected = /lb-1\.example\.com: (master-[34])\.example\.com is back in its pools, proved UP/g;
     const back = new Set([...ran.output.matchAll(expected)].map(([, name = ""]) => name));
     assert.ok(back.size > 0, ran.output.slice(-4000));
@@ -443,7 +438,7 @@ test(
   },
 );
 
-/** As `up --approved` starts pulumi, without the preview that comes before. */
+/** The environment with which `up --approved` starts pulumi, without the preceding preview. */
 const approved = (name = approvedPlan.plan) => ({ [planVariable]: planFile, [approvedVariable]: name });
 
 test("an approved plan is refused before anything is touched when a byte of one of its files has changed", async () => {
@@ -459,7 +454,7 @@ test("an approved plan is refused before anything is touched when a byte of one 
   await runScriptOn("lb-1", "truncate -s -1 /etc/haproxy/haproxy.cfg");
 });
 
-test("5→3: pulumi up carries it out, planned anew where a file has changed, while clients ask through both load balancers and write to etcd", async () => {
+test("pulumi up goes from five masters to three under API and etcd load, and replans where a file has changed", async () => {
   docker = await Promise.all(stayers.map(dockerSince));
   effects = await ObservedEffects.on(everyone);
   // The full load saturates two slow cores, and the retirement then takes twice as long.
@@ -487,10 +482,10 @@ test("5→3: pulumi up carries it out, planned anew where a file has changed, wh
   shown = ran.output;
 });
 
-test("… and showed each step once, then what was done and what is left to a person", () => {
+test("… and showed each step once, followed by a summary and the manual follow-up steps", () => {
   const steps = shown.match(/ updating \(\d+s\) .*?\d+\/\d+ .*/g) ?? [];
   const titles = steps.map((line) => line.replace(/^ updating \(\d+s\) /, ""));
-  // with --all an earlier run has done a part of them, until its drain was blocked
+  // With --all, an earlier run has already done the steps up to the blocked drain.
   const least = onlyWithAll.skip === undefined ? 30 : 40;
   assert.ok(titles.some((title) => /remove etcd member/.test(title)) && titles.length > least, titles.join("\n"));
   assert.deepEqual(
@@ -507,7 +502,7 @@ test("… and showed each step once, then what was done and what is left to a pe
   assert.equal(lines[1], "3 of 3 masters ready, etcd 3 of 3 healthy, 3 of 3 nodes ready");
   const all = lines.join(" ");
   for (const part of [
-    // with --all the earlier run took the backups
+    // With --all, the earlier run took the backups.
     ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
     / follow-up +destroy \d+ credentials; edit \/etc\/hosts on 6 hosts details: `npm run report`$/,
   ])
@@ -519,13 +514,13 @@ test("… no write that etcd acknowledged is lost", () => {
   assert.ok(written.acknowledged > 100, writtenInWords(written));
 });
 
-test("… no request failed; what the API itself ended was asked again at once", () => {
+test("… no request failed, and connections that the API closed were retried at once", () => {
   assert.deepEqual(clients.failed, []);
   assert.ok(clients.requests > 1000, loadInWords(clients));
   assert.ok(clients.connections > 0.3 * clients.requests, "many of them with a TLS connection of their own");
   assert.ok(clients.reads.requests > 100, "some of them were answered from etcd");
   assert.ok(clients.ended.watches > 0, "a watch lasts until the API ends it");
-  const most = 2 * 5 * 15; // APIs that ended, and pairs of a source and a door, each with one kept connection; twice for luck
+  const most = 2 * 5 * 15; // Stopped APIs times keep-alive connections, doubled as a margin.
   assert.ok(clients.ended.kept <= most, `${clients.ended.kept} kept connections were ended`);
 });
 
@@ -545,7 +540,7 @@ test("… etcd has three healthy members, without the retired ones", async () =>
   }
 });
 
-test("… the load balancers have lost two lines each, and run without it", async () => {
+test("… each load balancer has two fewer server lines, and has loaded that configuration", async () => {
   for (const balancer of ["lb-0", "lb-1"]) {
     const config = (await runScriptOn(balancer, "cat /etc/haproxy/haproxy.cfg")).output;
     assert.deepEqual(config.match(/^ +server .*$/gm), [
@@ -569,7 +564,7 @@ test("… the load balancers have lost two lines each, and run without it", asyn
   }
 });
 
-test("… the survivors' configuration is theirs, and their APIs run with it", async () => {
+test("… the remaining masters' configuration lists only them, and their APIs run with it", async () => {
   for (const host of threeStaying) {
     const config = (await runScriptOn(host, "cat /etc/origin/master/master-config.yaml")).output;
     assert.doesNotMatch(config, /master-[34]/);
@@ -597,7 +592,7 @@ test("… the retired hosts run no control plane, and their data is still there"
   }
 });
 
-test("… what was done to the hosts is what the plan says, and each file's old one is beside it", async () => {
+test("… the changes on the hosts match the plan, and each edited file has its old copy next to it", async () => {
   assert.deepEqual(await effects.against(approvedPlan), []);
 });
 
@@ -619,7 +614,7 @@ test("… the cluster knows three masters", async () => {
   });
 });
 
-test("… flannel was restarted with three endpoints, on masters and node, and docker ran on", async () => {
+test("… flannel was restarted with three endpoints on the masters and the node, and docker kept running", async () => {
   assert.deepEqual(await Promise.all(stayers.map(dockerSince)), docker);
   for (const host of stayers) {
     assert.doesNotMatch((await runScriptOn(host, "cat /etc/sysconfig/flanneld")).output, /master-[34]/);
@@ -632,7 +627,7 @@ test("… flannel was restarted with three endpoints, on masters and node, and d
   }
 });
 
-test("… the inventory lost exactly the hosts' words", () => {
+test("… the inventory lost exactly the entries of the retired hosts", () => {
   const text = readFileSync(stackFiles.inventory, "utf8");
   assert.doesNotMatch(text, /master-[34]/);
   assert.match(text, /\[etcd\]\nmaster-\[0:2\]\.example\.com\n/);
@@ -652,7 +647,7 @@ test("… the inventory lost exactly the hosts' words", () => {
   assert.equal(restored, before, "every other byte is as it was");
 });
 
-test("… the outputs and the history tell it", async () => {
+test("… the outputs and the history show the retirement", async () => {
   const outputs = await stack.outputs();
   const { retired, etcd, endpoints, inventory } = outputs as {
     retired: Record<string, { at: string; steps: { step: string }[] }>;
@@ -684,7 +679,7 @@ test("… the outputs and the history tell it", async () => {
   assert.equal(runs[0].result, "succeeded");
 });
 
-test("… the record tells the run, who, and every step: beside the backups, and in the journal of each host", async () => {
+test("… the record shows the run, its user and every step, both next to the backups and in each host's journal", async () => {
   const path = join(stackFiles.archive, "transcript.jsonl");
   const text = readFileSync(path, "utf8");
   assert.equal(statSync(path).mode & 0o777, 0o600);
@@ -707,7 +702,7 @@ test("… the record tells the run, who, and every step: beside the backups, and
     assert.doesNotMatch(output, /LABCANARY|PRIVATE KEY/);
     const lines = output.trim().split("\n");
     const entries = lines.map((line) => JSON.parse(line) as RecordEntry);
-    // commands that run at the same time write their lines in any order; each line has its time
+    // Concurrent commands write their lines in any order, but each line has a timestamp.
     const [first, ...again] = entries.filter(({ kind }) => kind === "run");
     assert.deepEqual([first?.state, again, first?.at], ["begin", [], entries.map(({ at }) => at).toSorted()[0]], host);
     for (const state of ["begin", "end"]) {
@@ -720,11 +715,11 @@ test("… the record tells the run, who, and every step: beside the backups, and
   assert.match(compared.output, /^\d+ lines in the journals of 6 hosts are the same in the record$/m);
 });
 
-test("… what has nothing to do with each other ran at the same time, and what safety puts in order did not", () => {
+test("… independent steps ran concurrently, and steps that safety requires in order did not", () => {
   const lines = readFileSync(join(stackFiles.archive, "transcript.jsonl"), "utf8").split("\n");
   const runs = readRecord(lines).runs.map((run) => [...run.steps.values()]);
   const steps = runs.at(-1) ?? [];
-  // with --all, an earlier run took the backups and stopped at the drain
+  // With --all, an earlier run took the backups and stopped at the drain.
   const firstTry = runs.findLast((some) => some.some(({ begin }) => begin.resource === "MasterBackup")) ?? [];
   const span = (resource: string, does?: string): { from: number; until: number } => {
     const own = firstTry.filter(({ begin }) => begin.resource === resource && begin.does === (does ?? begin.does));
@@ -744,7 +739,7 @@ test("… what has nothing to do with each other ran at the same time, and what 
     assert.ok((restarts[at - 1]?.end?.at ?? "") <= begin.at, "two APIs were away");
 });
 
-test("… the report tells what still names it and what on it still opens the cluster, and no key", async () => {
+test("… the report lists the remaining references to each host and the credentials on it, but shows no key", async () => {
   const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
   const record = report["master-3.example.com"];
   assert.ok(record?.reachable);
@@ -765,24 +760,24 @@ test("… the report tells what still names it and what on it still opens the cl
       path,
     );
   assert.doesNotMatch(JSON.stringify(report), /LABCANARY|PRIVATE KEY|[A-Za-z0-9+/]{60}/);
-  // what it prints can be pasted
+  // The commands that the report prints can be pasted.
   const commands = record.destroy.join("\n");
   assert.equal((await runScriptOn("master-3", `sh -n <<'X'\n${commands}\nX`)).code, 0, commands);
 });
 
-test("up again has nothing to do", async () => {
+test("a further up has nothing to do", async () => {
   const again = await stack.up();
   assertSucceeded(again);
   assert.match(again.output, /19 unchanged/);
 });
 
 test(
-  "the retired machine is a node of the cluster again, and up leaves it alone: not declared, declared, and once more",
+  "up leaves the retired machine alone after it rejoins as a node, whether or not it is declared",
   onlyWithAll,
   async () => {
     const [name, address] = ["master-3.example.com", "192.168.55.21"];
     const [inventory, config] = [stackFiles.inventory, stack.config].map((path) => readFileSync(path, "utf8"));
-    // as openshift-ansible joins a node: with a label of its own, and a line in the inventory
+    // Join the node as openshift-ansible does, with its own label and a line in the inventory.
     const unit = "/etc/systemd/system/origin-node.service";
     const join = `sed -i 's/role=master/role=node/' ${unit} && systemctl daemon-reload && systemctl enable --now origin-node`;
     assertSucceeded(await runScriptOn("master-3", join));
@@ -820,7 +815,7 @@ test(
   },
 );
 
-test("no secret of the cluster is in history, checkpoints and their copies, in what the runs printed, or in a host's journal", async () => {
+test("no cluster secret appears in the history, the checkpoints and their copies, the output, or a host's journal", async () => {
   const history = await stack.pulumi("stack", "history", "--json", "--show-secrets=false", "--stack", stack.name);
   assertSucceeded(history);
   const state = execFileSync("find", [join(stackFiles.config, "..", `state-${stack.name}`), "-type", "f", "-print0"], {
@@ -847,7 +842,7 @@ test("no secret of the cluster is in history, checkpoints and their copies, in w
 });
 
 test(
-  "a retired master's server line that is put back by hand is told, a working one's that is gone comes back, to the byte",
+  "a manually restored line of a retired master is reported, and a working master's lost line is restored exactly",
   onlyWithAll,
   async () => {
     const text = (await runScriptOn("lb-1", "cat /etc/haproxy/haproxy.cfg")).output;
@@ -883,10 +878,10 @@ test(
 
 nextYearTests(() => stack, everyone);
 
-test("a retired master is refused until it has the new front-proxy CA, and comes back beside clients and a degraded master", () =>
+test("a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master", () =>
   assertReturnBesideDegradedMaster("master-3", stack));
 
-test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by its line", () =>
+test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by restoring its line", () =>
   assertHalfRetirementIsReversed("master-3", stack));
 
 test("the commands of the report finish a retirement when they are pasted", () =>

@@ -1,21 +1,21 @@
 /**
- * The commands of a document, as they stand in it: fenced blocks whose info string says where they run, and what they
- * must say.
+ * Extracts the commands from a Markdown page. Each fenced block's info string says where it runs, and a `see` block
+ * gives its expected output.
  */
 import { readFileSync } from "node:fs";
 
 export interface DocumentBlock {
-  /** From the info string: `sh on=first part=etcd`. */
+  /** Where the block runs, from an info string such as `sh on=first part=etcd`. */
   readonly on: string;
   readonly part: string;
   readonly text: string;
   /** Line of the opening fence, 1-based. */
   readonly line: number;
-  /** Lines of the `see` block that follows; `…` stands for anything. */
+  /** The expected output, from the `see` block that follows. `…` matches anything. */
   readonly see: readonly string[];
 }
 
-/** Every block that runs, in order. @throws Error for one that does not say where, and a `see` that follows none */
+/** Returns the runnable blocks in order. Throws if a block lacks `on=`, or a `see` block follows no command. */
 export function blocksOf(path: string): DocumentBlock[] {
   const blocks: DocumentBlock[] = [];
   for (const [, fence = "", info = "", text = "", at] of fences(readFileSync(path, "utf8"))) {
@@ -42,7 +42,7 @@ function fences(document: string): string[][] {
   ]);
 }
 
-/** Puts an administrator's values into the lines `name=…` of a block. */
+/** Substitutes an administrator's values in the `name=…` lines of a block. */
 export function filledIn(text: string, values: Readonly<Record<string, string>>): string {
   return Object.entries(values).reduce(
     (filled, [name, value]) => filled.replace(new RegExp(`^${name}=.*$`, "m"), () => `${name}=${value}`),
@@ -50,7 +50,7 @@ export function filledIn(text: string, values: Readonly<Record<string, string>>)
   );
 }
 
-/** The line of `see` that the output lacks. */
+/** Returns the first expected line that is missing from the output. */
 export function missingLine(block: DocumentBlock, output: string): string | undefined {
   return block.see.find((line) => {
     const pattern = line.split("…").map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"));

@@ -1,4 +1,4 @@
-/** Backups are taken every night and booted; broken ones are told by their cause, and stop a retirement. */
+/** Tests nightly backups and drills. Broken backups are reported with their cause, and stop a retirement. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
@@ -39,7 +39,7 @@ const newestSet = async (): Promise<BackupSet> =>
 const fileOf = ({ files }: BackupSet, kind: string, host = ""): string =>
   files.find((file) => file.kind === kind && file.host.startsWith(host))?.archive ?? assert.fail(`no ${kind}`);
 
-/** The sets of which any file is left, the newest first. The hosts must have the same files as this machine. */
+/** Lists the sets that still have files, newest first. The hosts must have the same files as this machine. */
 async function setsOnBothSides(): Promise<string[]> {
   const here = await storedBackups(archive);
   const listings = ["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, "ls /backup/*/"));
@@ -66,7 +66,7 @@ async function bootedBy(...words: readonly string[]): Promise<NonNullable<DrillR
   return booted;
 }
 
-/** Why the newest set fails when it is spoilt like this; afterwards it is as before. */
+/** Damages the newest set, returns the reason why its drill fails, and then restores the set. */
 async function causeAfter(spoil: (set: BackupSet) => unknown, ...words: readonly string[]): Promise<string> {
   const set = await newestSet();
   const paths = set.files.flatMap((file) => [file.archive, `${file.archive}.json`]);
@@ -79,7 +79,7 @@ async function causeAfter(spoil: (set: BackupSet) => unknown, ...words: readonly
   }
 }
 
-/** Puts the snapshot of an etcd with these keys in the place of the set's own. */
+/** Replaces the set's snapshot with one from an etcd that has these keys. */
 function replaceSnapshot(set: BackupSet, keys: Readonly<Record<string, string>>): void {
   const script = `ip link set lo up; PATH=$0:$PATH; export ETCDCTL_API=3; rm -rf other.etcd; etcd --data-dir other.etcd 2>/dev/null &
 until etcdctl endpoint health; do kill -0 $!; sleep 0.2; done; out=$1; shift
@@ -100,7 +100,7 @@ while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot 
   resealBackup(snapshot);
 }
 
-/** @param member whose archive has the etcd that is booted */
+/** @param member the host whose archive has the etcd that is booted */
 async function assertBrokenOnesAreTold(member: string): Promise<void> {
   const ofMaster = (set: BackupSet, script: string): void => repackBackup(fileOf(set, "master", "master-0"), script);
   const first = ["--master", "master-0.example.com"];
@@ -148,7 +148,7 @@ async function assertBrokenOnesAreTold(member: string): Promise<void> {
   );
 }
 
-test("the set of the first `up` boots, and is compared with the cluster of today", async () => {
+test("the set of the first `up` boots, and is compared with the live cluster", async () => {
   await resetLab({ masters: 3 });
   stack = await TestStack.create("drill", 3);
   assertSucceeded(await stack.up());
@@ -170,14 +170,14 @@ test("the set of the first `up` boots, and is compared with the cluster of today
   assert.equal(booted.certificates.length, 9);
   assert.deepEqual(booted.lacks.images, ["localhost/lab/pod:v1"]);
   assert.deepEqual(booted.lacks.others, ["the data of volumes and of the registry: no backup holds it"]);
-  // the booted API wrote its lease and endpoints, into its own etcd
+  // The booted API wrote its lease and endpoints to its own etcd.
   assert.equal(
     (await runScriptOn("master-0", "oc get endpoints kubernetes -o 'jsonpath={..ip}' | wc -w")).output,
     "3\n",
   );
 });
 
-test("a broken set is told by its cause, and the doctor knows of it", onlyWithAll, async () => {
+test("a broken set is reported with its cause, and doctor shows the failure", onlyWithAll, async () => {
   await assertBrokenOnesAreTold("master-0");
   const { output } = await stack.own("doctor");
   assert.match(
@@ -186,19 +186,24 @@ test("a broken set is told by its cause, and the doctor knows of it", onlyWithAl
   );
 });
 
-test("a set of another cluster with the same authorities is told by the cluster of today", onlyWithAll, async () => {
-  const other = await causeAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
-  assert.match(other, /boots, and is a snapshot of another cluster: its namespace kube-system has the uid /);
-});
+test(
+  "a set from another cluster with the same CAs is detected by comparing it with the live cluster",
+  onlyWithAll,
+  async () => {
+    const other = await causeAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
+    assert.match(other, /boots, and is a snapshot of another cluster: its namespace kube-system has the uid /);
+  },
+);
 
 test(
-  "the programs are copied once, from the static pods and the host, and serve when nobody answers",
+  "the programs are copied once from the static pods and the host, and are reused when no host responds",
   onlyWithAll,
   async (context) => {
     const config = readFileSync(stack.config, "utf8");
     context.after(() => writeFileSync(stack.config, config));
     stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
-    // the lab's `openshift` and `oc` are scripts that need more of their host: the drill ends where it tries them
+    // The lab's `openshift` and `oc` are scripts that need other files on their host, so the drill fails when it runs
+    // them.
     const [first, second] = [await stack.own("drill"), await stack.own("drill")];
     assert.match(first.output, /copying openshift from master-0[^]*copying oc [^]*copying etcd [^]*copying etcdctl /);
     assert.match(second.output, /^(?![^]*copying)[^]*\noc does not run on this machine \(.*kubectl: No such file/);
@@ -233,7 +238,7 @@ test(
 );
 
 test(
-  "`backup` changes nothing else, with a line deleted and drift pending; its set counts for the state",
+  "`backup` changes nothing else even with a deleted line and pending drift, and the state accepts its set",
   onlyWithAll,
   async () => {
     const config = readFileSync(setBackupKey("keep", "1").config, "utf8");
@@ -256,7 +261,7 @@ test(
 
     writeFileSync(stack.config, config);
     assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
-    // The state's set stays until a newer one has booted.
+    // The set that the state refers to is kept until a newer one has booted.
     assert.deepEqual(await setsOnBothSides(), [(await newestSet()).name, old.name]);
     await bootedBy();
     assertSucceeded(await stack.own("backup"));
@@ -284,7 +289,7 @@ test(
     const before = await setsOnBothSides();
     const onAll = (script: string) =>
       Promise.all(["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, script)));
-    // The snapshot's script asks du for the size of etcd's data.
+    // The snapshot script runs du to get the size of etcd's data.
     await onAll(
       'printf \'#!/bin/sh\\ncase "$*" in *-skx*) exit 1 ;; esac; exec /usr/bin/du "$@"\' >/usr/local/sbin/du; chmod +x /usr/local/sbin/du',
     );
@@ -302,7 +307,7 @@ test(
 );
 
 test(
-  "`backup` takes the others where a master is out of service, and keeps that one's archive",
+  "`backup` saves the other masters if one is out of service, and keeps that master's old archive",
   onlyWithAll,
   async () => {
     const kept = fileOf(await newestSet(), "master", "master-1");
@@ -320,7 +325,7 @@ test(
   },
 );
 
-test("`up` prunes too, once both of its parts of the set are taken", onlyWithAll, async () => {
+test("`up` also prunes old sets, once it has taken both the archives and the snapshot", onlyWithAll, async () => {
   await bootedBy();
   const booted = await newestSet();
   assertSucceeded(await stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "again"')).up());
@@ -328,7 +333,7 @@ test("`up` prunes too, once both of its parts of the set are taken", onlyWithAll
   assert.deepEqual(await setsOnBothSides(), [name, booted.name]);
 });
 
-test("with `backup.drill` no member leaves before its encrypted set has booted", onlyWithAll, async () => {
+test("with `backup.drill`, no member is removed before the encrypted set has booted", onlyWithAll, async () => {
   const identity = await generateX25519Identity();
   writeFileSync(scratch("backup.key"), `${identity}\n`);
   writeFileSync(scratch("backup.pub"), await identityToRecipient(identity));
@@ -353,7 +358,7 @@ test("with `backup.drill` no member leaves before its encrypted set has booted",
     "apiserver.yaml\ncontroller.yaml\netcd.yaml\n",
   );
 
-  // MasterBackup is done, with the broken archive: the drill takes its own
+  // MasterBackup has already finished with the broken archive, so the drill takes its own.
   await stack.killedBy("Controllers:1:before:kill-engine");
   const { name } = await newestSet();
   const booted = new RegExp(`the set ${name}: the API of master-0\\S+ was ready after`);
@@ -364,7 +369,7 @@ test("with `backup.drill` no member leaves before its encrypted set has booted",
   await bootedBy(name, "--identity", scratch("backup.key"));
 });
 
-test("that retirement ends, and the state knows of its drill", onlyWithAll, async () => {
+test("that retirement finishes, and the state records its drill", onlyWithAll, async () => {
   assertSucceeded(await stack.up());
   await assertMembers(["master-0", "master-1"], ["master-0", "master-1"]);
   const { snapshot } = (await stack.outputs()) as { snapshot: { drill: { result: string } } };
@@ -372,16 +377,20 @@ test("that retirement ends, and the state knows of its drill", onlyWithAll, asyn
   await assertNothingToDo(stack);
 });
 
-test("with etcd apart and the API on port 443 a set boots too, and a broken one is told", onlyWithAll, async () => {
-  await resetLab({ masters: 3, shape: ["etcd-apart", "port-443"] });
-  stack = await TestStack.create("drill-apart", 3);
-  const ran = await stack.own("backup");
-  assert.match(ran.output, /: 3 masters, 4 members, a snapshot\n/);
-  assertSucceeded(ran);
-  const { master, member, objects, lacks } = await bootedBy();
-  assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
-  assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 3, today: 3 }, 1]);
-  await assertBrokenOnesAreTold("etcd-");
-  stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
-  assert.match((await stack.own("drill")).output, /copying etcd from etcd-0/);
-});
+test(
+  "with separate etcd hosts and the API on port 443, a set also boots and a broken one is reported",
+  onlyWithAll,
+  async () => {
+    await resetLab({ masters: 3, shape: ["etcd-apart", "port-443"] });
+    stack = await TestStack.create("drill-apart", 3);
+    const ran = await stack.own("backup");
+    assert.match(ran.output, /: 3 masters, 4 members, a snapshot\n/);
+    assertSucceeded(ran);
+    const { master, member, objects, lacks } = await bootedBy();
+    assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
+    assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 3, today: 3 }, 1]);
+    await assertBrokenOnesAreTold("etcd-");
+    stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
+    assert.match((await stack.own("drill")).output, /copying etcd from etcd-0/);
+  },
+);

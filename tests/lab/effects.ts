@@ -1,16 +1,14 @@
-/**
- * What a run does to the hosts, as they tell it themselves, against its plan: every file below /etc, and every command
- * that changes something.
- */
+/** Compares a run's plan with what the hosts observed: every changed file below /etc, and every mutating command. */
 import type { PlanDocument, StepDocument } from "../../providers/engine/pages/document.ts";
 import { fingerprintOf, runScriptOn } from "./stack.ts";
 
-/** Where a host writes down which programs were run on it. */
+/** The file in which a host logs the commands that were run on it. */
 const commandsLog = "/run/commands-of-the-test";
 
 /**
- * Each program that can change a host or the cluster gets one in front of it that writes its words down. What is below
- * /usr/bin may be a mount; /usr/local/bin is looked at first. A line is one write: commands run side by side.
+ * Wraps each program that can change a host or the cluster in a script that logs its arguments. The wrappers are in
+ * /usr/local/bin, which comes first on the PATH, because files in /usr/bin may be mounts. Each line is logged with one
+ * write, because commands run concurrently.
  */
 const recordCommandsScript = `: >${commandsLog}; chmod 666 ${commandsLog}
 [ ! -e /opt/recorded ] || exit 0
@@ -28,12 +26,12 @@ const changingVerbs = {
   etcdctl: "member (?:remove|add|update)|move-leader|del|put",
   "master-restart": "api|controllers|etcd",
 };
-/** A verb and what follows it, up to the next option. */
+/** Each pattern matches a verb and its arguments, up to the next option. */
 const changePatterns = Object.entries(changingVerbs).map(
   ([program, some]) => [program, new RegExp(`^${program} (?:.* )?((?:${some})(?: [^-' ]\\S*)*)`)] as const,
 );
 
-/** What a command line changes: `oc delete node master-3.example.com`. */
+/** Extracts the changes from a command line, such as `oc delete node master-3.example.com`. */
 const changesIn = (command: string): string[] =>
   changePatterns.flatMap(([program, pattern]) => {
     const [, what] = pattern.exec(command.trim()) ?? [];
@@ -41,15 +39,15 @@ const changesIn = (command: string): string[] =>
   });
 
 /**
- * Changes that the cluster also makes by itself, each with the question that the step asks first. On a busy machine the
- * answer may always be that it is so already.
+ * Changes that the cluster also makes on its own, each with the query that the step runs first. On a busy machine, that
+ * query may always find the change already made.
  */
 const unlessAlreadySo = new Map([["oc patch endpoints kubernetes", "jsonpath={range .subsets[0].addresses[*]}"]]);
 
-/** A restart tells in words what it does on a load balancer whose socket cannot take a server out. */
+/** Matches a restart's note for a load balancer whose runtime socket cannot disable a server. */
 const takenOutByEdit = /^(\S+): `disabled` on its server lines, reload$/;
 
-/** Without what explains them. */
+/** Returns the steps' commands without their explanatory comments. */
 const commandsOf = (steps: readonly StepDocument[]): string[] =>
   steps.flatMap(({ commands }) =>
     commands.flatMap((line) =>
@@ -67,7 +65,7 @@ export class ObservedEffects {
     this.#before = before;
   }
 
-  /** From now on, on these hosts of the lab. */
+  /** Starts observing these lab hosts. */
   static async on(hosts: readonly string[]): Promise<ObservedEffects> {
     const seen = hosts.map(async (host) => {
       const { code, output } = await runScriptOn(host, recordCommandsScript);
@@ -77,7 +75,7 @@ export class ObservedEffects {
     return new ObservedEffects(new Map(await Promise.all(seen)));
   }
 
-  /** What was done and not planned, and what was planned and not done. */
+  /** Lists what was done but not planned, and what was planned but not done. */
   async against(plan: PlanDocument): Promise<string[]> {
     const steps = plan.parts.flatMap((part) => part.steps);
     const commands: string[] = [];
@@ -107,7 +105,7 @@ export class ObservedEffects {
   }
 }
 
-/** Files below /etc. */
+/** Returns the files below /etc that have changed. */
 const changedOn = (before: ReadonlySet<string>, now: readonly string[]): string[] => {
   const paths = now
     .filter((line) => line.startsWith("/etc/") && !before.has(line))
@@ -115,7 +113,7 @@ const changedOn = (before: ReadonlySet<string>, now: readonly string[]): string[
   return paths.filter((path) => !paths.some((location) => location.startsWith(`${path}/`)));
 };
 
-/** @param besides files that steps of other hosts edit there */
+/** @param alsoEdited files on this host that the steps of other hosts edit */
 function fileDifferences(
   host: string,
   changed: readonly string[],
@@ -126,11 +124,11 @@ function fileDifferences(
   const edited = new Set(steps.flatMap(({ files }) => files.map(({ path }) => path)));
   const commands = commandsOf(steps).filter((command) => !command.startsWith("tar -c"));
   const words = new Set(commands.flatMap((command) => command.split(" ").map((word) => word.replace(/^\/?/, "/"))));
-  // a folder that a command names, with all that is in it
+  // A folder that a command mentions covers everything in it.
   const isNamed = (path: string): boolean => path !== "" && (words.has(path) || isNamed(path.replace(/\/[^/]*$/, "")));
-  // the folder that a file is moved out of
+  // The folder that a file is moved out of changes too.
   const isLeft = (path: string): boolean => commands.some((command) => new RegExp(`^mv ${path}/[^/ ]+ `).test(command));
-  // a service that is disabled loses its link
+  // Disabling a service removes its symlink.
   const isLink = (path: string) => path.endsWith(".target.wants") && words.has("/disable");
   return [
     ...changed

@@ -1,6 +1,6 @@
 /**
- * etcd 3.2.32 on four hosts of its own: the one that leads and holds the authority leaves by its line; and what a
- * removal by hand has left behind is told and mended.
+ * Tests etcd 3.2.32 on four dedicated hosts. The leader, which holds the CA, is retired by deleting its line. The
+ * leftovers of a manual removal are reported and repaired.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,10 +12,10 @@ const threeMasters = ["master-0", "master-1", "master-2"];
 const staying = ["etcd-1", "etcd-2", "etcd-3"];
 const authorityScript = "cd /etc/etcd && find ca generated_certs -type f | sort | xargs sha256sum";
 
-test("the leader, which holds the authority, leaves through kills", async () => {
+test("the leader, which holds the CA, is retired although pulumi is killed repeatedly", async () => {
   await resetLab({ masters: 3, shape: ["etcd-apart"] });
   const stack = await TestStack.create("host-alive", 3);
-  // systemd takes what no shell would
+  // systemd accepts syntax here that a shell would reject.
   await runScriptOn(
     "etcd-2",
     "sed -i -e 's/^ETCD_INITIAL_CLUSTER=/ETCD_INITIAL_CLUSTER = /' -e \"1i ; don't edit (Ansible)\" /etc/etcd/etcd.conf",
@@ -45,7 +45,7 @@ test("the leader, which holds the authority, leaves through kills", async () => 
   await assertNothingToDo(stack);
 });
 
-test("a member that was removed by hand before the cluster was adopted is drift", async () => {
+test("a member that was removed manually before the cluster was adopted counts as drift", async () => {
   await askEtcdctl("etcd-1", `member remove ${(await memberIdsByHost("etcd-1")).get("etcd-3") ?? ""}`);
   const stack = await TestStack.create("by-hand", 3);
   assertSucceeded(await stack.drop("etcd-0").drop("etcd-3").up());

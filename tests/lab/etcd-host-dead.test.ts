@@ -1,7 +1,4 @@
-/**
- * etcd 3.3.25 on four hosts of its own, of which the holder of the authority dies: a master retires, and then that
- * host.
- */
+/** Tests etcd 3.3.25 on four dedicated hosts. The CA's holder dies, and then a master and the dead host are retired. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
@@ -12,12 +9,12 @@ const threeMasters = ["master-0", "master-1", "master-2"];
 const living = ["etcd-1", "etcd-2", "etcd-3"];
 let stack: TestStack;
 
-test("a master retires while a host of etcd is dead", async () => {
+test("a master is retired while an etcd host is dead", async () => {
   await resetLab({ masters: 4, shape: ["etcd-apart"], etcd: "3.3.25" });
   stack = await TestStack.create("host-dead");
   assertSucceeded(await stack.up());
   await makeLeader("etcd-1");
-  // its clients see their connections end, as they do a minute after a machine has died
+  // Its clients see their connections close, as they would a minute after a machine has died.
   await runScriptOn("etcd-0", "systemctl stop etcd");
   cutLink("etcd-0");
   assert.match(await refusedPreview(stack.drop("master-3")), /acknowledge: \[member-down:etcd-0\.example\.com\]/);
@@ -34,7 +31,7 @@ test("a master retires while a host of etcd is dead", async () => {
   assert.deepEqual([outputs.etcd.faultTolerance, outputs.certificateAuthorities.etcd], [0, "etcd-0.example.com"]);
 });
 
-test("the dead host leaves by its line, and its authority comes from its archive", async () => {
+test("the dead host is retired by deleting its line, and its CA is taken from its archive", async () => {
   assert.match(
     await refusedPreview(stack.drop("etcd-0").acknowledge()),
     /acknowledge: \[host-gone:etcd-0\.example\.com\]/,

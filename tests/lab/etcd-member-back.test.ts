@@ -1,6 +1,4 @@
-/**
- * The damaged member of a stock master is taken out and brought back, with etcd 3.2.32; the master serves all along.
- */
+/** Removes a master's damaged etcd 3.2.32 member and adds it again, while the master keeps serving. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
@@ -15,7 +13,7 @@ const others = threeMasters.slice(1);
 let stack: TestStack;
 let oldMember: string | undefined;
 
-test("a damaged member is refused with both ways on, and leaves by `etcd: false`; the authority moves first", async () => {
+test("a damaged member is refused with both remedies, and `etcd: false` removes it after the CA has been handed over", async () => {
   await resetLab({ masters: 3 });
   stack = await TestStack.create("member-back", 3);
   assertSucceeded(await stack.up());
@@ -55,11 +53,11 @@ test("a damaged member is refused with both ways on, and leaves by `etcd: false`
   await assertDoneWithoutRisks(stack);
 });
 
-test("without the key it joins again, as a new member on an empty folder, through kills", async () => {
+test("without `etcd: false` it rejoins as a new member with empty data, although pulumi is killed repeatedly", async () => {
   stack.withMember("master-0", true);
   const apis = await apiProcessesOn(threeMasters);
   await besideClients("it joins again", threeMasters, async () => {
-    // the pod is on, and its member is not added yet
+    // The pod is running, but its member has not been added yet.
     await stack.killedBy("EtcdMembership:join-member:in:kill-engine");
     await stack.killedBy("MasterConfig:edit:after:kill-engine");
     const ran = await stack.upInBrief();

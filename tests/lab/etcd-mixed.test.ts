@@ -1,6 +1,6 @@
 /**
- * etcd 3.3.25 on two masters and one other host. That host leads, and leaves in the first `up` after an update; then
- * etcd goes down to one member, and back to two.
+ * Tests etcd 3.3.25 on two masters and one dedicated host. That host is the leader, and is retired in the first `up`
+ * after an update of the program. Then etcd shrinks to one member, and grows back to two.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -23,7 +23,7 @@ const threeMasters = ["master-0", "master-1", "master-2"];
 const fewer = ["below-three-masters", "even-members"];
 let stack: TestStack;
 
-/** Earlier releases kept no list of the hosts of etcd. */
+/** Earlier releases did not store a list of the etcd hosts. */
 async function makeStateOld(): Promise<void> {
   const file = join(workFolder, "exported.json");
   assertSucceeded(await stack.pulumi("stack", "export", "--stack", stack.name, "--file", file));
@@ -36,7 +36,7 @@ async function makeStateOld(): Promise<void> {
   assertSucceeded(await stack.pulumi("stack", "import", "--stack", stack.name, "--file", file));
 }
 
-test("a living host that leads leaves as planned, though the state has no address of it", async () => {
+test("a live host that leads etcd is retired as planned, although the state lacks its address", async () => {
   await resetLab({ masters: 3, shape: ["etcd-mixed"], etcd: "3.3.25" });
   stack = await TestStack.create("mixed", 3);
   assertSucceeded(await stack.up());
@@ -53,7 +53,7 @@ test("a living host that leads leaves as planned, though the state has no addres
   await assertNothingToDo(stack);
 });
 
-test("a master's healthy member leaves alone, and is the second member again only when that is acknowledged", async () => {
+test("a master's healthy member can be removed on its own, and rejoins as the second member only if that is acknowledged", async () => {
   await makeLeader("master-1");
   stack.withMember("master-1", false);
   await besideClients("a master's member leaves", ["master-0", "master-1"], async () => {
@@ -64,7 +64,7 @@ test("a master's healthy member leaves alone, and is the second member again onl
 
   assert.match(await refusedPreview(stack.withMember("master-1", true)), /acknowledge `second-member`/);
   await upAsPlanned(stack.acknowledge("second-member"), Object.keys(stack.hosts));
-  // master-2 never had a member, and gets none
+  // master-2 never had a member, and does not get one.
   await assertMembers(["master-0", "master-1"], threeMasters);
   await assertDoneWithoutRisks(stack);
 });

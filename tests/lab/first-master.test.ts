@@ -1,9 +1,10 @@
 /**
- * The holder of both certificate authorities is retired, 4→3: alive, with the hand-over from host to host, in runs that
- * meet a dozen faults of every kind, among them pulumi killed right before the etcd removal and in the middle of the
- * rolling restart, and the removal's answer lost together with the leaving host; and dead, with the authorities taken
- * from an encrypted archive. Each time a member is signed for by the new holder; the alive one's etcd joins again with
- * that certificate, and the dead machine comes back.
+ * Retires the master that holds both CAs, going from four masters to three, in two scenarios.
+ * - The master is alive, and hands the CAs over directly. A dozen faults of every kind are injected: for example,
+ * pulumi is killed just before the etcd removal and during the rolling restart, and the removal's response is lost
+ * together with the leaving host. Afterwards, its etcd rejoins with a certificate that the new holder signed.
+ * - The master is dead, and the CAs are taken from an encrypted archive. The new holder signs a member's certificate,
+ * and the dead machine comes back.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -33,7 +34,7 @@ const stayingAfterFirst = ["master-1", "master-2", "master-3"];
 const [oldFirst, newFirst] = ["master-0", "master-1"];
 const authorityLocations =
   "/etc/origin/master/ca.serial.txt /etc/etcd/ca /etc/etcd/generated_certs /etc/origin/logging /etc/origin/service-catalog";
-/** Names, owners, modes and hashes of the authorities' files on a host. */
+/** Returns the names, owners, modes and hashes of the CAs' files on a host. */
 const authorityFiles = async (host: string): Promise<string> =>
   (
     await runScriptOn(
@@ -43,7 +44,7 @@ const authorityFiles = async (host: string): Promise<string> =>
   ).output;
 
 /**
- * A request for a member's certificate is signed on the new holder as openshift-ansible does it, and verified against
+ * Signs a member's certificate request on the new CA holder, as openshift-ansible does, and verifies the result against
  * the cluster's CA.
  */
 async function sign(name: string, address: string): Promise<void> {
@@ -61,8 +62,8 @@ async function sign(name: string, address: string): Promise<void> {
 }
 
 /**
- * Everything that is on a command line or in an environment on this machine, the hosts' processes included, while
- * `work` goes on.
+ * Captures the command lines and environments of all processes on this machine, including those of the lab's hosts,
+ * while `work` runs.
  */
 async function watchingProcesses<T>(work: () => Promise<T>): Promise<{ result: T; seen: string }> {
   const watcher = spawn("sh", ["-c", "while :; do ps axewwo args; sleep 0.3; done"], {
@@ -77,7 +78,7 @@ async function watchingProcesses<T>(work: () => Promise<T>): Promise<{ result: T
   }
 }
 
-/** Each run of `up` with the faults that it meets: those that it gets over by itself, and last the one that ends it. */
+/** The faults for each `up`: first those that the run recovers from, and last the one that stops it. */
 const interruptions = {
   full: ["MasterBackup:backup:in:disk-full"],
   killed: [
@@ -97,7 +98,7 @@ const interruptions = {
   ],
 } as const;
 
-describe("alive, and interrupted a dozen times, by every kind of fault", () => {
+describe("a live first master, with a dozen interruptions by every kind of fault", () => {
   let stack: TestStack;
   let before0: string;
   let serial: string;
@@ -105,7 +106,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
 
   before(async () => {
     await resetLab({ masters: 4 });
-    // with etcd 3.2 a leader's pod is off before its member is removed, which is another story
+    // With etcd 3.2, a leader's pod is stopped before its member is removed. Another test covers that.
     await makeLeader("master-1", "master-2", "master-3");
     stack = await TestStack.create("first-alive");
     assertSucceeded(await stack.up());
@@ -115,7 +116,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.match(before0, /\/etc\/etcd\/ca\/ca\.key/);
   });
 
-  test("preview shows the hand-over, from whom, to whom, with the serial; nothing is refused", async () => {
+  test("the preview shows the handover with its source, target and serial, and refuses nothing", async () => {
     stack.drop(oldFirst);
     const seen = await stack.preview();
     assertSucceeded(seen);
@@ -124,14 +125,14 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.equal((await runScriptOn(newFirst, "ls /etc/etcd/ca 2>&1")).code, 2);
   });
 
-  test("every kind of fault is among them", () => {
+  test("the injected faults include every kind", () => {
     const kinds = new Set(
       Object.values(interruptions).flatMap((faults) => faultsFrom(faults.join()).map(({ kind }) => kind)),
     );
     assert.deepEqual([...kinds].toSorted(), [...faultKinds].toSorted());
   });
 
-  test("a disk that is full while the first backup is written: nothing but backups is begun, and no half archive is left", async () => {
+  test("a full disk during the first backup stops the run before anything but backups, and leaves no partial archive", async () => {
     const all = [oldFirst, ...stayingAfterFirst];
     const backupsOn = async (host: string): Promise<string[]> =>
       (await runScriptOn(host, "ls -A /backup/*/")).output.split("\n");
@@ -145,7 +146,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.ok(full !== "", ran.output.slice(-4000));
     const after = await backupsOn(full);
     for (const name of before.filter((old) => old.includes(full))) assert.ok(after.includes(name), `${name} is gone`);
-    // the fault strikes the master's archive alone: etcd's backups are taken beside it, and end whole
+    // The fault hits only the master's archive. etcd's backups run concurrently, and complete.
     const here = readdirSync(join(stackFiles.archive, `${full}.example.com`));
     for (const name of after.filter((found) => !before.includes(found)))
       assert.ok(name.startsWith("etcd-") && here.includes(name), `${name} is left`);
@@ -153,7 +154,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.deepEqual(new Set(begun), new Set(["MasterBackup", "EtcdSnapshot"]));
   });
 
-  test("up hands both authorities over before anything else changes, and no key shows anywhere", async () => {
+  test("up hands both CAs over before anything else changes, and no key is exposed anywhere", async () => {
     const keys = (await runScriptOn(oldFirst, "cat /etc/etcd/ca/ca.key /etc/origin/master/ca.key")).output
       .split("\n")
       .filter((line) => /^[A-Za-z0-9+/=]{40,}$/.test(line));
@@ -187,7 +188,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     }
   });
 
-  test("run again at once: the removal's answer is lost, and the leaving host is cut off from everybody; removed once, the rest is left and told", async () => {
+  test("if the removal's response is lost and the leaving host is cut off, the member is removed once and the rest is reported", async () => {
     let mend: (() => void) | undefined;
     const cut = (output: string) => {
       if (mend === undefined && /\[EtcdMembership\] \d+\/\d+ .*remove etcd member/.test(output))
@@ -211,7 +212,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     });
   });
 
-  test("a command that hangs is ended, read back, and not repeated in that run; the next finds a killed provider, a failure; each goes on where the last ended", async () => {
+  test("a hanging command is stopped and read back but not repeated, and runs resume after a killed provider and a failure", async () => {
     const ended = async (faults: readonly string[], seen: RegExp) => {
       const ran = await stack.meeting(faults, () => stack.up());
       assert.notEqual(ran.code, 0, ran.output.slice(-4000));
@@ -226,7 +227,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     await ended(interruptions.failing, /replacing \S+ on master-\d\.example\.com failed: exit 1/);
   });
 
-  test("killed once more in the rolling restart, an answer lost before; a plain up ends it over three lost answers, and no member was removed twice", async () => {
+  test("after a kill in the rolling restart, a plain up finishes despite three lost responses, and removes no member twice", async () => {
     const killed = await stack.meeting(interruptions.restarting, () =>
       stack.killedAt(/\[MasterConfig\] {6}master-2\.example\.com: restarting the API/),
     );
@@ -270,7 +271,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.equal(retired, "disabled\ninactive\n");
   });
 
-  test("the new holder has the same files, owners and modes; the others have the serial; nothing is left over", async () => {
+  test("the new holder has the same files, owners and modes, the other masters have the serial, and nothing is left over", async () => {
     assert.equal(await authorityFiles(newFirst), before0);
     for (const host of stayingAfterFirst)
       assert.equal((await runScriptOn(host, "cat /etc/origin/master/ca.serial.txt")).output, serial, host);
@@ -290,13 +291,13 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     });
   });
 
-  test("the inventory begins with the holder", () => {
+  test("the inventory lists the new holder first", () => {
     const inventory = readFileSync(stackFiles.inventory, "utf8");
     assert.match(inventory, /\[masters\]\nmaster-1\.example\.com\n/);
     assert.match(inventory, /\[etcd\]\nmaster-\[1:3\]\.example\.com\n/);
   });
 
-  test("a member signed by the new holder joins: the retired machine itself, with an empty data folder", async () => {
+  test("the retired machine can rejoin etcd with empty data and a certificate that the new holder signed", async () => {
     const [name, address] = ["master-0.example.com", "192.168.55.8"];
     await sign(name, address);
     await runScriptOn(
@@ -329,7 +330,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.equal((await askEtcdctl(newFirst, "member list")).output.trim().split("\n").length, 4);
   });
 
-  test("etcd has it again, and nobody has declared it: refused, with its line; removed by hand, nothing is left to do", async () => {
+  test("the undeclared member is refused with the line to declare it, and nothing is left to do once it is removed manually", async () => {
     const id = (await memberIdsOn(newFirst)).find((id) => !ids.includes(id)) ?? "none";
     const refused = await stack.up();
     assert.notEqual(refused.code, 0);
@@ -352,7 +353,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
   });
 });
 
-describe("dead", onlyWithAll, () => {
+describe("a dead first master", onlyWithAll, () => {
   let stack: TestStack;
   let before0: string;
 
@@ -370,7 +371,7 @@ describe("dead", onlyWithAll, () => {
     stack.drop(oldFirst);
   });
 
-  test("the copies here are encrypted, and were rehearsed all the same", async () => {
+  test("the local copies are encrypted, and still had a test restore", async () => {
     const { backups, snapshot } = (await stack.outputs()) as {
       backups: Record<string, { archive: string }>;
       snapshot: { archive: string; rehearsal: { rehearsed: boolean; keys: number } };
@@ -388,7 +389,7 @@ describe("dead", onlyWithAll, () => {
     assert.deepEqual(plain, []);
   });
 
-  test("gone and not acknowledged: refused with the remedy; without any archive: refused with what was looked for", async () => {
+  test("is refused with the remedy if its loss is not acknowledged, and with what was searched for if no archive exists", async () => {
     const refused = await stack.preview();
     assert.notEqual(refused.code, 0);
     assert.match(refused.output, /host-gone:master-0\.example\.com/);
@@ -401,7 +402,7 @@ describe("dead", onlyWithAll, () => {
     assert.match(without.output, /archive/);
   });
 
-  test("preview names the archive with its age and hash; up takes both authorities from it", async () => {
+  test("the preview shows the archive with its age and hash, and up takes both CAs from it", async () => {
     const seen = await stack.preview();
     assertSucceeded(seen);
     const { backups } = (await stack.outputs()) as { backups: Record<string, { sha256: string }> };
@@ -418,20 +419,20 @@ describe("dead", onlyWithAll, () => {
     assert.match(readFileSync(stackFiles.inventory, "utf8"), /\[masters\]\nmaster-1\.example\.com\n/);
   });
 
-  test("up again has nothing to do, and no more than two sets are kept", async () => {
+  test("a further up has nothing to do, and at most two sets are kept", async () => {
     assert.match((await stack.up()).output, /19 unchanged/);
     stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
     assertSucceeded(await stack.up());
     const kept = readdirSync(join(stackFiles.archive, "master-1.example.com")).filter((name) =>
       /^master-1.*\.age$/.test(name),
     );
-    // and the archive that was taken after the CAs were handed over
+    // The archive that was taken after the CA handover is also kept.
     assert.equal(kept.length, 3);
     const there = (await runScriptOn("master-1", "ls /backup/master-1.example.com | grep -c ^master-1")).output;
     assert.equal(there, "3\n");
   });
 
-  test("the dead host comes back: etcd does not take it in again, and up tells it and what ends it, and touches nothing of it", async () => {
+  test("if the dead host comes back, etcd rejects it, and up reports how to stop it without touching it", async () => {
     const ids = await memberIdsOn(newFirst);
     await podman("start", containerName(oldFirst));
     const nodes = async (): Promise<string> => (await runScriptOn(newFirst, "oc get nodes --no-headers")).output;
@@ -450,7 +451,7 @@ describe("dead", onlyWithAll, () => {
       /master-0\.example\.com \(192\.168\.55\.8\) left, and is in the Nodes.* again; nothing is done about that\..*`systemctl disable --now` origin-node/,
     );
     assert.equal((await runScriptOn(oldFirst, "systemctl is-active origin-node")).output, "active\n");
-    // as it says
+    // Follow the advice in the message.
     const folder = "/etc/origin/node/pods";
     assertSucceeded(
       await runScriptOn(oldFirst, `mkdir -p ${folder}/disabled && mv ${folder}/*.yaml ${folder}/disabled/`),

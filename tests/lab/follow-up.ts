@@ -17,13 +17,13 @@ async function reportOf(stack: TestStack, ...hosts: readonly string[]): Promise<
 const setKey = (stack: TestStack, line: string): TestStack =>
   stack.edit((text) => (text.includes(line) ? text : text.replace("config:\n", `$&  openshift-masters:${line}\n`)));
 
-/** The bytes, owner and mode of /etc/hosts on each host. */
+/** Returns the content, owner and mode of /etc/hosts on each host. */
 const hostsFilesOn = (hosts: readonly string[]): Promise<string[]> =>
   Promise.all(
     hosts.map(async (host) => (await runScriptOn(host, "stat -c '%U %a' /etc/hosts; cat -A /etc/hosts")).output),
   );
 
-/** Pastes every command of the report, for a host that was retired without either option. */
+/** Runs every command in the report, for a host that was retired without `etcHosts` and `credentials`. */
 export async function assertPastedCommandsFinish(host: string, stack: TestStack): Promise<void> {
   const { actions } = await reportOf(stack, host);
   assert.deepEqual(
@@ -49,7 +49,7 @@ export async function assertPastedCommandsFinish(host: string, stack: TestStack)
 export async function assertNothingIsLeft(host: string, stack: TestStack): Promise<void> {
   const masters = ((await stack.outputs())["masters"] as string[]).map(shortName);
   const others = [...masters.filter((name) => name !== host), "lb-0", "lb-1", "node-0"];
-  // as people save it: a comment in Latin-1, a carriage return, and no newline at the end
+  // Imitate a manually edited file: a Latin-1 comment, a carriage return, and no final newline.
   const lastLines = String.raw`printf '# caf\351\r\n10.9.9.9\tprinter' >>/etc/hosts; chmod 664 /etc/hosts`;
   assertSucceeded(await runScriptOn("node-0", lastLines));
   setKey(stack, "etcHosts: clean");

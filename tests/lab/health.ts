@@ -28,8 +28,8 @@ async function copyFromFirstMaster(paths: readonly string[], host: string): Prom
 const newKey = (name: string): string => `-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${name}.key`;
 
 /**
- * After the playbook, the retired master has another front-proxy CA than the others. Changing its own files gives the
- * same state without restarting every API.
+ * After the playbook, the retired master's front-proxy CA differs from that of the others. Changing only its own files
+ * gives the same state without restarting every API.
  */
 const otherFrontProxy = `cd ${folder}
 openssl req -x509 ${newKey("front-proxy-ca")} -days 1825 -subj /CN=openshift-signer@1 -out front-proxy-ca.crt

@@ -1,7 +1,4 @@
-/**
- * The program as an administrator installs it, in folders of their own: nothing of this checkout but the pulumi that is
- * there.
- */
+/** Installs the program in separate folders, as an administrator would. Only this checkout's pulumi is reused. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -14,7 +11,7 @@ import { labEnvironment } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 
 export const checkoutRoot = join(import.meta.dirname, "../..");
-/** Gone when the file's tests have ended. */
+/** This folder is deleted when the test file has finished. */
 export const installationFolder = mkdtempSync(join(tmpdir(), "openshift-masters-package-"));
 after(() => rmSync(installationFolder, { recursive: true, force: true }));
 
@@ -26,7 +23,7 @@ export interface ProcessResult {
   readonly stderr: string;
 }
 
-/** Runs a command in a folder. The state is the project's own, unless `more` names a backend. */
+/** Runs a command in a folder. It uses the project's own state, unless `more` specifies a backend. */
 export async function tryCommand(
   where: string,
   more: CommandEnvironment,
@@ -54,7 +51,7 @@ export async function tryCommand(
   return { code, stdout, stderr };
 }
 
-/** What a command prints; throws unless it ends with 0. */
+/** Returns a command's output. Throws if its exit status is not 0. */
 export async function runWithEnvironment(
   where: string,
   more: CommandEnvironment,
@@ -76,12 +73,12 @@ export function makeProjectFolder(name: string): string {
 export const npmInstall = (where: string, what: string): Promise<string> =>
   runInFolder(where, "npm", "install", "--no-fund", "--no-audit", what);
 
-/** What git would have of this checkout, in a folder where nothing is installed. */
+/** Copies the files that git would track to a folder in which nothing is installed. */
 const copyScript = `cd "$1" && git ls-files -z --cached --others --exclude-standard |
   tar --null --ignore-failed-read --files-from - -cf - | tar -xf - -C "$2"`;
 
 let packedTarball: Promise<string> | undefined;
-/** The tarball of this checkout, as a new user makes it in a fresh clone. */
+/** Packs this checkout, as a new user would in a fresh clone. */
 export const tarball = (): Promise<string> => (packedTarball ??= pack());
 
 async function pack(): Promise<string> {
@@ -94,7 +91,7 @@ async function pack(): Promise<string> {
   );
 }
 
-/** As openshift-ansible is given it, with the addresses that this machine's DNS does not know. */
+/** Returns the lab's inventory with explicit addresses, because this machine cannot resolve the names. */
 export function inventoryOfLab(): string {
   const line = (host: string): string => `${qualifiedName(host)} ansible_host=${everyHost[host] ?? ""}\n`;
   const masters = Object.keys(everyHost).filter(isMasterName).slice(0, 4).map(line).join("");

@@ -1,10 +1,10 @@
-/** The lab is closed. These checks read its configuration; they send nothing to an address outside the lab. */
+/** Checks that the lab is isolated. The checks only read its configuration, and send nothing outside the lab. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { labNetwork } from "../../lab/cluster.ts";
 import { podman, runInHost } from "../../lab/hosts.ts";
 
-/** Prints the name servers, then the result of a lookup. A resolver that waits for an answer outlasts `timeout`. */
+/** Prints the name servers, then the result of a lookup. `timeout` stops a resolver that waits for a response. */
 const lookupScript = (lookup: string): string =>
   `awk '$1 == "nameserver" { print $2; if ($2 != "127.0.0.1") other = 1 } END { exit other }' /etc/resolv.conf || exit 0
   RES_OPTIONS="timeout:30 attempts:5" busybox timeout 60 ${lookup} 2>&1 || echo "exit $?"`;

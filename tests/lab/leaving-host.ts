@@ -1,12 +1,12 @@
-/** Faults of a leaving host that a drain does not notice: it stores data, or its node service is stopped. */
+/** Tests problems of a leaving host that a drain does not notice: it stores data, or its node service is stopped. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually, runScriptOn } from "./stack.ts";
 
 const leavingNode = "master-3.example.com";
 /**
- * Storage as openshift-ansible runs it: a DaemonSet of servers, and a volume whose endpoints name them. Controllers
- * that start delete endpoints that have no service.
+ * Storage as openshift-ansible deploys it: a DaemonSet of servers, and a volume whose endpoints list them. On startup,
+ * the controllers delete endpoints that have no Service.
  */
 const storage = `
 apiVersion: apps/v1
@@ -41,9 +41,9 @@ spec:
   glusterfs: { endpoints: glusterfs-cluster, endpointsNamespace: demo, path: orders }
 `;
 
-/** Declares the tests, for a stack that is adopted and has master-3 dropped. */
+/** Declares the tests. The stack must be adopted, with the line of master-3 deleted. */
 export function leavingHostTests(refused: (...sentences: RegExp[]) => Promise<void>): void {
-  test("a share of the cluster's storage, and a node service that is dead", async () => {
+  test("a host that holds part of the cluster's storage, or whose node service is dead, is refused", async () => {
     try {
       const made = await runScriptOn("master-0", `oc create -f - <<'X'\n${storage}\nX`);
       assert.equal(made.code, 0, made.output);

@@ -1,6 +1,6 @@
 /**
- * What goes wrong at a load balancer, on the real one: each time the old configuration is back and proved, and nobody
- * behind it has noticed. Then several files, and a success.
+ * Tests failures on a real load balancer. Each time, the old configuration is restored and verified, and clients notice
+ * nothing. The last test succeeds with a configuration in several files.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -11,7 +11,7 @@ import { type PulumiRun, type TestStack, fingerprintOf, runScriptOn } from "./st
 let stack: TestStack;
 const config = "/etc/haproxy/haproxy.cfg";
 const textOn = async (balancer: string, path = config) => (await runScriptOn(balancer, `cat ${path}`)).output;
-/** `server,status` of the API's backend. */
+/** Returns `server,status` for each server in the API's backend. */
 const servers = async (balancer: string) =>
   (
     await runScriptOn(
@@ -24,10 +24,10 @@ const servers = async (balancer: string) =>
 const allUp = ["master0,UP", "master1,UP", "master2,UP", "master3,UP"];
 const target = (balancer: string) =>
   `urn:pulumi:${stack.name}::openshift-masters::openshift:cluster:ControlPlane$pulumi-nodejs:dynamic/openshift:LoadBalancerPool::${balancer}.example.com`;
-/** The one resource, its predecessors as they are. */
+/** Runs `up` for this load balancer's resource only. */
 const upOf = (balancer: string): Promise<PulumiRun> => stack.upOf(target(balancer));
 
-/** A drop-in for the unit, for as long as `work` takes. */
+/** Adds a drop-in to the systemd unit while `work` runs. */
 async function withUnit(balancer: string, lines: string, work: () => Promise<void>, restart = false): Promise<void> {
   const dropIn = "/etc/systemd/system/haproxy.service.d/zz-test.conf";
   const apply = `systemctl daemon-reload${restart ? "; systemctl reset-failed haproxy; systemctl restart haproxy; sleep 3" : ""}`;
@@ -40,13 +40,11 @@ async function withUnit(balancer: string, lines: string, work: () => Promise<voi
   }
 }
 
-/**
- * Declares the tests, for a stack that is adopted and has master-3 dropped; the last one leaves it out of lb-1's pool.
- */
+/** Declares the tests. The stack must be adopted, with master-3's line deleted. The last test removes it from lb-1. */
 export function loadBalancerTests(stackOf: () => TestStack): void {
   before(() => (stack = stackOf()));
 
-  test("the second load balancer cannot be reached: found before the first is touched", async () => {
+  test("an unreachable second load balancer is detected before the first is touched", async () => {
     const inside = (script: string) => execFileSync("podman", ["exec", containerName("lb-1"), "sh", "-c", script]);
     const print = await fingerprintOf("lb-0");
     inside("systemctl stop ssh.socket ssh.service 2>/dev/null || systemctl stop ssh");
@@ -63,7 +61,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     assert.deepEqual(await fingerprintOf("lb-0"), print);
   });
 
-  test("a part of the chain is not done: nobody would have judged the change, or taken a backup", async () => {
+  test("a run of only part of the chain is refused, because it would skip the checks and the backup", async () => {
     const print = await fingerprintOf("lb-1");
     const ran = await stack.up("--refresh=false", "--target", target("lb-1"));
     assert.notEqual(ran.code, 0);
@@ -74,8 +72,8 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     assert.deepEqual(await fingerprintOf("lb-1"), print);
   });
 
-  test("a file that haproxy would not accept afterwards is never put in place, and the drained server is in service again", async () => {
-    // the file alone does not show this: the rule's server comes from the unit's environment
+  test("a file that haproxy would reject is never installed, and the drained server is put back into service", async () => {
+    // The file alone does not show the problem, because the rule's server name comes from the unit's environment.
     const text = await textOn("lb-1");
     const rule = `    use-server "\${RETIRE}" if { src 10.9.9.9 }\n`;
     const write = (content: string) =>
@@ -97,7 +95,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     );
   });
 
-  test("a reload that fails: the old file is back, and haproxy runs on with it", async () => {
+  test("after a failed reload, the old file is restored and haproxy keeps running with it", async () => {
     const text = await textOn("lb-0");
     await withUnit("lb-0", "ExecReload=\nExecReload=/bin/false", async () => {
       const ran = await upOf("lb-0");
@@ -111,13 +109,13 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     });
   });
 
-  test("survivors that are DOWN after the reload: the old file is back, loaded and proved, and both outputs are told", async () => {
+  test("if the remaining servers are DOWN after the reload, the old file is restored and verified, and both outputs are shown", async () => {
     const text = await textOn("lb-1");
     const pid = execFileSync("podman", ["inspect", "-f", "{{.State.Pid}}", containerName("lb-1")], {
       encoding: "utf8",
     }).trim();
-    // the link from this load balancer to two of the masters breaks after Preflight, which does not run with this
-    // target
+    // Break the link from this load balancer to two masters. Preflight does not run with this target, so it cannot
+    // notice.
     const route = (verb: string) => {
       for (const address of ["192.168.55.12", "192.168.55.13"])
         execFileSync("nsenter", ["-t", pid, "-n", "ip", "route", verb, "blackhole", `${address}/32`]);
@@ -134,7 +132,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     assert.equal(await textOn("lb-1"), text);
   });
 
-  test("several files: the unit reads a folder besides, and the lines are taken where they are; no more than six commands", async () => {
+  test("if the unit also reads a folder, the lines are removed from whichever file has them, in at most six commands", async () => {
     const before = await textOn("lb-1");
     const at = before.indexOf("\nbackend atomic-openshift-api") + 1;
     await runScriptOn(

@@ -1,4 +1,4 @@
-/** What the stories of etcd's members share: clients and writers beside a run, and what the hosts say afterwards. */
+/** Helpers for the tests of etcd membership: load during a run, and assertions about the hosts afterwards. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,8 +14,8 @@ import { ObservedEffects } from "./effects.ts";
 import { type PulumiRun, type TestStack, askEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
 
 /**
- * Does the work beside clients of both load balancers, none of whose requests may fail, and beside writers to these
- * members, none of whose acknowledged writes may be lost. The first member reads them back.
+ * Runs the work under load. No request through either load balancer may fail, and no acknowledged write to these
+ * members may be lost. The writes are read back from the first member.
  */
 export async function besideClients(
   what: string,
@@ -36,7 +36,7 @@ export async function besideClients(
   assert.ok(written.acknowledged > 50, writtenInWords(written));
 }
 
-/** Previews, and carries out exactly that plan: what changes on these hosts must be what it says. */
+/** Previews and applies exactly that plan, and asserts that the changes on these hosts match it. */
 export async function upAsPlanned(
   stack: TestStack,
   watched: readonly string[],
@@ -57,13 +57,13 @@ export async function assertNothingToDo(stack: TestStack): Promise<void> {
   assert.match(ran.output, /^Resources:\n +\d+ unchanged$/m, ran.output.slice(-6000));
 }
 
-/** Once a change is done, its risks need no acknowledgement any more. */
+/** Asserts that a finished change no longer needs its risks acknowledged. */
 export async function assertDoneWithoutRisks(stack: TestStack): Promise<void> {
   await assertNothingToDo(stack);
   assert.match((await stack.acknowledge().previewInBrief()).output, /Nothing to do: /);
 }
 
-/** @returns what was printed, on one line */
+/** Returns the output of a refused preview, as one line. */
 export async function refusedPreview(stack: TestStack): Promise<string> {
   const ran = await stack.previewInBrief();
   assert.notEqual(ran.code, 0, ran.output.slice(-4000));
@@ -78,7 +78,7 @@ const hostsIn = (text: string): string[] =>
     .map(([, host = ""]) => host)
     .toSorted();
 
-/** etcd, its members' files, the APIs' lists, flannel and the inventory all have these members, and no other. */
+/** Asserts that etcd, the members' files, the APIs, flannel and the inventory all list exactly these members. */
 export async function assertMembers(members: readonly string[], masters: readonly string[]): Promise<void> {
   const wanted = members.toSorted();
   const named = async (host: string, script: string): Promise<void> =>

@@ -1,4 +1,4 @@
-/** States of etcd that forbid a removal, each brought about for a while on the running lab. */
+/** Tests states of etcd that forbid a removal. Each state is created temporarily on the running lab. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { labHosts } from "../../lab/cluster.ts";
@@ -12,7 +12,7 @@ const listMembers = async (): Promise<string[]> =>
 const idAt = async (url: string): Promise<string> =>
   (await listMembers()).find((line) => line.includes(url))?.split(",")[0] ?? "none";
 
-/** Adds a member by hand; removes it whatever `check` meets. */
+/** Adds a member manually, runs `check`, and removes the member even if the check fails. */
 async function withMember(words: string, url: string, check: (id: string) => Promise<void>): Promise<void> {
   await eventually("the member is added", 60, async () => {
     const { output } = await askEtcdctl("master-0", `member add ${words} --peer-urls=${url}`);
@@ -29,9 +29,9 @@ async function withMember(words: string, url: string, check: (id: string) => Pro
   }
 }
 
-/** Declares the tests, for a stack that is adopted and has master-3 dropped. */
+/** Declares the tests. The stack must be adopted, with the line of master-3 deleted. */
 export function membershipTests(refused: (...sentences: RegExp[]) => Promise<void>): void {
-  test("two members of one name and one host: nobody chooses between them", () =>
+  test("two members with the same name and host are refused as ambiguous", () =>
     withMember("master-3.example.com", "https://192.168.55.21:22380", async (id) => {
       const listed = (await listMembers()).map((line) => line.split(", "));
       const cluster = listed.map(([, , name, url]) => `${name === "" ? "twin" : name}=${url}`).join();
@@ -51,7 +51,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
         });
       };
       try {
-        // nobody may join under a name that is taken; one that has joined may take it
+        // A member cannot join under a name that is taken, but it can take that name after joining.
         await start("twin");
         await start("master-3.example.com");
         await refused(new RegExp(`refusing to choose: 2 etcd members fit master-3\\.example\\.com: .*${id}`));
@@ -61,7 +61,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
       }
     }));
 
-  test("told together: an alarm of NOSPACE, a member's certificate that ends in three days, a member that nobody declared and that never started", async () => {
+  test("a NOSPACE alarm, a certificate that expires in three days and an undeclared, unstarted member are reported together", async () => {
     const session = connectToEtcd(hosts["master-0"] ?? "");
     const raised = BigInt(`0x${await idAt("https://192.168.55.12:2380")}`);
     await withMember("ghost", "https://192.168.55.99:2380", async (id) => {
@@ -85,7 +85,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
   });
 }
 
-/** The peer certificate of master-1, signed anew for three days, for as long as `check` takes. */
+/** Replaces master-1's peer certificate with one that is valid for three days, while `check` runs. */
 async function withShortCertificate(check: () => Promise<void>): Promise<void> {
   const signed = await runScriptOn(
     "master-0",

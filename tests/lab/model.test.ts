@@ -1,4 +1,4 @@
-/** Every main operation takes the same steps on the lab as on the simulated cluster, through a kill and its resume. */
+/** Tests that each main operation takes the same steps in the lab as in the simulator, even if it is killed. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ for (const story of operationStories)
     const modelled = await playOnModel(story);
     await withAdoptedLab(story, { name: "model" }, async (stack) => {
       for (const [at, [operation, killedAfter]] of operationsOf(story).entries()) {
-        // as in the model, the leader stays
+        // As in the simulator, the leader is a remaining master.
         await makeLeader("master-0", "master-1");
         await prepareOnLab[operation](stack);
         await stack.killedBy(`${killedAfter}:after:kill-engine`);

@@ -1,7 +1,7 @@
 /**
- * The next retirement, 3→2, on the cluster that the first one left: its pages speak of it alone, the hosts that left
- * before are not connected to, a Node that is not ready at the end is told, and the credentials of the host that leaves
- * are destroyed.
+ * Tests a later retirement, from three masters to two, on the cluster that the first retirement left. The output
+ * mentions only the new retirement, and the hosts retired earlier are not contacted. A Node that is not ready at the
+ * end is reported, and the leaving host's credentials are destroyed.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -21,16 +21,16 @@ import {
 
 const [before, leaving, silent] = ["master-4", "master-2", "master-1"];
 const risks = ["below-three-masters", "even-members"];
-/** How often somebody was let in by SSH there; this look is one more. */
+/** Counts the SSH logins on the host. This query adds one. */
 const logIns = async (host: string): Promise<number> =>
   Number((await runScriptOn(host, "journalctl -u ssh -o cat --no-pager | grep -c 'session opened'")).output);
 
-/** @param current the stack of three masters, from which two have been retired */
+/** @param current returns the stack, which has three masters after two were retired */
 export function nextYearTests(current: () => TestStack, everyone: readonly string[]): void {
   let visits = 0;
 
   test(
-    "3→2 is refused at preview and at up --skip-preview with the names of both risks, and nothing is touched",
+    "going to two masters is refused with both risk names, in a preview and in up --skip-preview, and nothing is touched",
     onlyWithAll,
     async () => {
       const stack = current();
@@ -46,7 +46,7 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
     },
   );
 
-  test("the plan for the next one names nobody else, and needs nobody who left", async () => {
+  test("the next plan mentions only the next master, and does not need the hosts retired earlier", async () => {
     const stack = current();
     const config = readFileSync(stack.config, "utf8");
     stack.drop(leaving).acknowledge(...risks);
@@ -66,7 +66,7 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
   });
 
   test(
-    "where the leader of etcd leaves, its pod is off first, and two keep the quorum of three",
+    "if the etcd leader leaves, its pod is stopped first, and the other two members keep the quorum",
     onlyWithAll,
     async () => {
       const stack = current()
@@ -83,7 +83,7 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
     },
   );
 
-  test("a bare pod on it is a risk of its own", onlyWithAll, async () => {
+  test("a pod without a controller on the leaving master is a separate risk", onlyWithAll, async () => {
     const stack = current();
     await runScriptOn(
       "master-0",
@@ -99,23 +99,27 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
     stack.acknowledge(...risks, "evict-bare-pods:master-2.example.com");
   });
 
-  test("3→2 is done; its end tells the Node that is not heard any more", onlyWithAll, async () => {
-    const stack = current().edit((text) =>
-      text.replace(/^ {2}openshift-masters:acknowledge/m, "  openshift-masters:credentials: destroy\n$&"),
-    );
-    let stopped: Promise<PulumiRun> | undefined;
-    const ran = await stack.watchedUp((output) => {
-      if (output.includes("[FlannelNetwork] 1/")) stopped ??= runScriptOn(silent, "systemctl stop origin-node");
-    });
-    assertSucceeded(ran);
-    assert.equal((await stopped)?.code, 0);
-    const [, end = ""] = /(master-2\.example\.com is retired: [^]*?`npm run report`)/.exec(ran.output) ?? [];
-    assert.match(end, /1 of 2 masters ready, etcd 2 of 2 healthy, 1 of 2 nodes ready/);
-    assert.match(end, /degraded +the Node of master-1\.example\.com is NotReady: /);
-    assert.match(end, /not well +master-1\.example\.com is NotReady: /);
-    assert.doesNotMatch(end, /master-[34]/);
-    assert.equal(await logIns(before), visits + 1);
-  });
+  test(
+    "the retirement finishes, and its summary reports the Node that has stopped sending heartbeats",
+    onlyWithAll,
+    async () => {
+      const stack = current().edit((text) =>
+        text.replace(/^ {2}openshift-masters:acknowledge/m, "  openshift-masters:credentials: destroy\n$&"),
+      );
+      let stopped: Promise<PulumiRun> | undefined;
+      const ran = await stack.watchedUp((output) => {
+        if (output.includes("[FlannelNetwork] 1/")) stopped ??= runScriptOn(silent, "systemctl stop origin-node");
+      });
+      assertSucceeded(ran);
+      assert.equal((await stopped)?.code, 0);
+      const [, end = ""] = /(master-2\.example\.com is retired: [^]*?`npm run report`)/.exec(ran.output) ?? [];
+      assert.match(end, /1 of 2 masters ready, etcd 2 of 2 healthy, 1 of 2 nodes ready/);
+      assert.match(end, /degraded +the Node of master-1\.example\.com is NotReady: /);
+      assert.match(end, /not well +master-1\.example\.com is NotReady: /);
+      assert.doesNotMatch(end, /master-[34]/);
+      assert.equal(await logIns(before), visits + 1);
+    },
+  );
 
   test("… no key is left on the retired host, and the cluster knows two masters", onlyWithAll, async () => {
     const { output: keys } = await runScriptOn(

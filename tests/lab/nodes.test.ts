@@ -1,4 +1,4 @@
-/** Three of a dozen nodes leave beside an application's clients: one has a router, one serves a volume, one is blocked. */
+/** Retires three of a dozen nodes under application load: one runs a router, one serves a volume, one is blocked. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
@@ -35,7 +35,7 @@ async function assertRetired(names: readonly string[], staying: number): Promise
   assert.equal((await labNodeNames()).length, threeMasters.length + staying);
 }
 
-/** node-0 becomes the NFS server of a volume. `up` is refused, and the line that it offers is pasted. */
+/** Makes node-0 the NFS server of a volume, sees `up` refused, and pastes the suggested `acknowledge` line. */
 async function acceptLossOfVolume(): Promise<void> {
   await askLabApi("POST", "/api/v1/persistentvolumes", {
     metadata: { name: "registry-volume" },
@@ -55,9 +55,9 @@ async function acceptLossOfVolume(): Promise<void> {
   );
 }
 
-test("a node that serves a volume is refused; then the preview says what moves and what is blocked", async () => {
+test("a node that serves a volume is refused, and then the preview shows which pods are evicted and which are blocked", async () => {
   ({ stack, simulator } = await resetLabWithNodes("nodes"));
-  // a line that comes after the first `up` is learnt by one that updates nothing of Preflight
+  // A line that is added after the first `up` is recorded even by an `up` that does not update Preflight.
   const whole = readFileSync(stack.config, "utf8");
   assertSucceeded(await stack.drop("node-1").up());
   assertSucceeded(await stack.edit(() => whole).up());
@@ -98,7 +98,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
       assert.deepEqual(await routerServersOn(balancer), ["router-http,infra-0,UP", "router-https,infra-0,UP"]);
 
     await allowOneDisruption();
-    // what is left once the Nodes are gone is known from the state alone
+    // Once the Nodes are deleted, only the state shows what is left to do.
     await stack.meeting(["AnsibleInventory:1:before:fail"], () => stack.upInBrief());
     assert.equal((await labNodeNames()).length, threeMasters.length + 9);
     const { plan, ran } = await upAsPlanned(stack, ["lb-0", "infra-1"]);
@@ -129,24 +129,28 @@ test("two are drained while the third is blocked; later runs finish all three, a
   await assertNothingToDo(stack);
 });
 
-test("a pod without a host is told; then five nodes leave at once, through kills", onlyWithAll, async () => {
-  const many = [3, 4, 5, 6, 7].map((n) => `node-${n}`);
-  for (const name of many) stack.drop(name);
-  const five = readFileSync(stack.config, "utf8");
-  const all = await stack.drop("node-8").drop("node-9").previewInBrief();
-  assert.match(
-    onOneLine(all),
-    /would stay Pending: shop\/filler-\S+, .* since no host that stays has lab\.example\.com\/kubelet=simulated/,
-  );
-  stack.edit(() => five);
-  await besideRouteClients(async () => {
-    await stack.killedBy("NodeDrain:drain-node:in:kill-engine");
-    await stack.killedBy("NodeRemoval:delete-node:after:kill-engine");
-    await upAsPlanned(stack, [...threeMasters, ...many]);
-  });
-  await assertRetired(many, 4);
-  await assertNothingToDo(stack);
-});
+test(
+  "a pod that fits on no host is reported, and then five nodes are retired at once despite kills",
+  onlyWithAll,
+  async () => {
+    const many = [3, 4, 5, 6, 7].map((n) => `node-${n}`);
+    for (const name of many) stack.drop(name);
+    const five = readFileSync(stack.config, "utf8");
+    const all = await stack.drop("node-8").drop("node-9").previewInBrief();
+    assert.match(
+      onOneLine(all),
+      /would stay Pending: shop\/filler-\S+, .* since no host that stays has lab\.example\.com\/kubelet=simulated/,
+    );
+    stack.edit(() => five);
+    await besideRouteClients(async () => {
+      await stack.killedBy("NodeDrain:drain-node:in:kill-engine");
+      await stack.killedBy("NodeRemoval:delete-node:after:kill-engine");
+      await upAsPlanned(stack, [...threeMasters, ...many]);
+    });
+    await assertRetired(many, 4);
+    await assertNothingToDo(stack);
+  },
+);
 
 test("a node and a master leave in one change", onlyWithAll, async () => {
   stack.drop("node-8").drop("master-2").acknowledge("below-three-masters", "even-members");

@@ -1,4 +1,4 @@
-/** What the stories of leaving nodes share. */
+/** Helpers for the tests that retire nodes. */
 import assert from "node:assert/strict";
 import { listLabNodes } from "../../lab/cluster-api.ts";
 import { resetLab } from "../../lab/lab.ts";
@@ -8,9 +8,9 @@ import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
 import { TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 export interface LabWithNodes {
-  /** It declares three masters and all twelve nodes, and has had no `up`. */
+  /** The stack declares three masters and all twelve nodes, and has had no `up` yet. */
   readonly stack: TestStack;
-  /** The test's process does not end until this is stopped. */
+  /** The test process does not exit until the simulator is stopped. */
   readonly simulator: NodeSimulator;
 }
 
@@ -21,7 +21,7 @@ export async function resetLabWithNodes(name: string): Promise<LabWithNodes> {
   return { stack, simulator: await addNodes() };
 }
 
-/** Does the work beside clients of the application, and asserts that none of their requests failed. */
+/** Runs the work under application load, and asserts that no request failed. */
 export async function besideRouteClients(work: () => Promise<unknown>): Promise<RouteLoadResult> {
   const load = startRouteLoad();
   try {
@@ -36,7 +36,7 @@ export async function besideRouteClients(work: () => Promise<unknown>): Promise<
   return result;
 }
 
-/** The full names of all Nodes, the masters' too, sorted. */
+/** Returns the sorted full names of all Nodes, including the masters. */
 export const labNodeNames = async (): Promise<string[]> =>
   (await listLabNodes()).map((node) => node.metadata.name).toSorted();
 
@@ -46,14 +46,14 @@ async function linesFrom(host: string, script: string): Promise<string[]> {
   return ran.output.split("\n").filter(Boolean);
 }
 
-/** The routers' servers in the running haproxy, sorted, each as `router-http,infra-0,UP`. */
+/** Returns the routers' servers in the running haproxy, sorted, in the form `router-http,infra-0,UP`. */
 export const routerServersOn = (balancer: string): Promise<string[]> =>
   linesFrom(balancer, "curl -s 'http://127.0.0.1:9000/;csv' | grep '^router-[a-z]*,infra-' | cut -d, -f1,2,18 | sort");
 
-/** The replicas that the router's DeploymentConfig wants. */
+/** Returns the desired replica count of the router's DeploymentConfig. */
 export const wantedRouterReplicas = async (master = "master-0"): Promise<number> =>
   Number((await linesFrom(master, "oc get deploymentconfig/router -n default -o 'jsonpath={.spec.replicas}'"))[0]);
 
-/** Whether the node service of a real node runs and starts at boot: `active enabled` or `inactive disabled`. */
+/** Returns the state of a real node's node service: `active enabled` or `inactive disabled`. */
 export const nodeServiceStateOn = async (host: string): Promise<string> =>
   (await linesFrom(host, "systemctl is-active origin-node; systemctl is-enabled origin-node; true")).join(" ");

@@ -1,4 +1,4 @@
-/** How each of the main operations is started on the lab: what happens to the hosts, and the edit of the configuration. */
+/** Sets up each main operation in the lab, by changing the hosts and editing the configuration. */
 import { resetLab } from "../../lab/lab.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
 import { addNodes, withAddedNodes } from "../../lab/nodes.ts";
@@ -22,7 +22,7 @@ export const prepareOnLab: Readonly<Record<RecordedOperation, (stack: TestStack)
 };
 
 /**
- * Resets the lab for a story, runs a new stack's first `up`, and then the work.
+ * Resets the lab for a scenario, runs a new stack's first `up`, and then runs the work.
  * @param project the checkout whose program runs; by default this one
  */
 export async function withAdoptedLab<T>(

@@ -1,6 +1,6 @@
 /**
- * The program as an administrator installs it, in an empty folder: from the tarball every command of the manual is typed
- * as it stands there; from git it takes over the stack of a checkout.
+ * Installs the program in an empty folder, as an administrator would. The tarball install runs every command of the
+ * manual verbatim. The git install takes over the stack of a checkout.
  */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -25,7 +25,7 @@ import { TestStack, memberIdsOn, onlyWithAll } from "./stack.ts";
 
 const readPage = (path: string): string => readFileSync(join(checkoutRoot, path), "utf8");
 
-/** A shell in that folder, in which pulumi takes "yes" for an answer. `values` stand for the manual's examples. */
+/** Returns a shell for the folder, in which pulumi confirms automatically. `values` replace the manual's examples. */
 function shellIn(where: string) {
   const filledIn = (command: string, values: Readonly<Record<string, string>>): string =>
     Object.entries(values).reduce((text, [example, value]) => text.replace(example, value), command);
@@ -127,7 +127,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     assert.match(text, /F5_PASSWORD:\s+\{? ?secure:/);
     assert.doesNotMatch(text, /LABCANARY/);
     writeFileSync(config, whole);
-    // an empty program stands in for the plugin, in a home of its own
+    // An empty program replaces the plugin, in a separate home folder.
     const plugin = "npx openshift-masters plugin install resource command 1.2.1";
     await typed(`touch pulumi-resource-command && tar -czf plugin.tar.gz pulumi-resource-command &&
       PULUMI_HOME=$PWD/home ${plugin} --file plugin.tar.gz && test -e home/plugins/resource-command-v1.2.1/pulumi-resource-command`);
@@ -157,13 +157,13 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   });
 });
 
-test("from git: the stack of a checkout goes on, and there is a way back", onlyWithAll, async () => {
+test("from git: the stack of a checkout keeps working, and the migration can be undone", onlyWithAll, async () => {
   await resetLab({ masters: 4 });
   const stack = await TestStack.create("moved", 4);
   const adopted = await stack.up();
   assert.equal(adopted.code, 0, adopted.output.slice(-4000));
 
-  // as the first release wrote it: a closure that loads the checkout's source
+  // The first release stored a closure that loads the checkout's source.
   const exported = join(installationFolder, "released.json");
   const { output: state } = await stack.pulumi("stack", "export", "--stack", "moved");
   writeFileSync(
@@ -188,7 +188,7 @@ test("from git: the stack of a checkout goes on, and there is a way back", onlyW
   assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));
 });
 
-/** The text of that type in the state that commit 3785390 left; two types came later, and keep their own. */
+/** Returns this type's provider text from the state of commit 3785390. Two later types keep their current text. */
 const released = (whole: string, type: string): string => {
   if (["Controllers", "MasterReturn"].includes(type)) return whole;
   const state = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");

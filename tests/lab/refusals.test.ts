@@ -1,4 +1,4 @@
-/** What Preflight refuses on real hosts: each with its sentence, at preview, with nothing touched. */
+/** Tests Preflight's refusals on real hosts. Each appears in the preview with its message, and nothing is touched. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -25,7 +25,7 @@ before(async () => {
   stack.drop("master-3");
 });
 
-/** A run that must be refused with these sentences, after which the load balancer and two masters are as they were. */
+/** Asserts that the run is refused with these messages, and leaves the load balancer and two masters unchanged. */
 async function refusedBy(run: () => Promise<PulumiRun>, ...sentences: readonly RegExp[]): Promise<void> {
   const watched = ["lb-0", "master-0", "master-3"];
   const prints = await Promise.all(watched.map(fingerprintOf));
@@ -53,7 +53,7 @@ test("the healthy removal is not refused", async () => {
   assert.equal(ran.code, 0, ran.output);
 });
 
-test("a refresh asks with today's key, not with that of the last `up`, and what the stack has stays", async () => {
+test("a refresh uses the current SSH key instead of that of the last `up`, and keeps the stack's resources", async () => {
   const moved = join(stackFiles.key, "..", "another-key");
   renameSync(stackFiles.key, moved);
   try {
@@ -79,7 +79,7 @@ test("a refresh asks with today's key, not with that of the last `up`, and what 
   assert.equal(((await stack.outputs())["masters"] as string[]).length, 4);
 });
 
-test("a survivor whose etcd is stopped, at `up --skip-preview`", async () => {
+test("a remaining master with a stopped etcd is refused, even with `up --skip-preview`", async () => {
   await runScriptOn("master-1", "mv /etc/origin/node/pods/etcd.yaml /root/etcd.yaml");
   try {
     await eventually("etcd of master-1 is down", 60, async () =>
@@ -101,7 +101,7 @@ test("a survivor whose etcd is stopped, at `up --skip-preview`", async () => {
   }
 });
 
-test("told together: a survivor that cannot be reached, one with a wrong host key, an inventory that is not there", async () => {
+test("an unreachable master, a wrong host key and a missing inventory are reported together", async () => {
   const other = join(stackFiles.knownHosts, "..", "known_hosts-wrong");
   const lines = readFileSync(stackFiles.knownHosts, "utf8").split("\n");
   const keyOf = (host: string) => lines.find((line) => line.startsWith(`${host}.`))?.split(" ")[2] ?? "";
@@ -128,7 +128,7 @@ test("told together: a survivor that cannot be reached, one with a wrong host ke
   }
 });
 
-test("told together: two masters fewer than three, a haproxy.cfg that haproxy does not accept, an inventory that is not understood", async () => {
+test("too few masters, an invalid haproxy.cfg and an unparsable inventory are reported together", async () => {
   const text = readFileSync(stackFiles.inventory, "utf8");
   await runScriptOn(
     "lb-1",
@@ -151,7 +151,7 @@ test("told together: two masters fewer than three, a haproxy.cfg that haproxy do
   }
 });
 
-test("a declared master that is not one, another address", onlyWithAll, async () => {
+test("a declared host that is not a master is refused, and so is a changed address", onlyWithAll, async () => {
   await withStackConfig(
     (text) => text.replace("192.168.55.13", "192.168.55.14"),
     () =>
@@ -176,7 +176,7 @@ test("a declared master that is not one, another address", onlyWithAll, async ()
   );
 });
 
-test("the holder of the certificate authorities, where there are two different ones of etcd; with one it may leave", async () => {
+test("the CA holder cannot leave while there are two different etcd CAs, and can once there is only one", async () => {
   const first = (text: string) =>
     text.replace(/^ {4}master-0.*\n/m, "    master-3.example.com: { address: 192.168.55.21 }\n");
   const second = "/etc/origin/master/etc/etcd/ca";
@@ -200,7 +200,7 @@ test("the holder of the certificate authorities, where there are two different o
   });
 });
 
-test("a leaving master without SSH, also with `host-gone` while it is running", async () => {
+test("a leaving master without SSH is refused, even with `host-gone` if it is still running", async () => {
   inside("master-3", "systemctl stop ssh.socket ssh.service 2>/dev/null || systemctl stop ssh");
   try {
     const ran = await stack.preview();
@@ -219,7 +219,7 @@ test("a leaving master without SSH, also with `host-gone` while it is running", 
   }
 });
 
-test("an unprivileged user with sudo sees the same", onlyWithAll, async () => {
+test("an unprivileged user with sudo gets the same result", onlyWithAll, async () => {
   await withStackConfig(
     (text) => text.replace("user: root", "user: ops\n    become: true"),
     async () => {
@@ -230,8 +230,8 @@ test("an unprivileged user with sudo sees the same", onlyWithAll, async () => {
   );
 });
 
-// on the same lab: every refusal has left it as it was
-describe("what etcd has", onlyWithAll, () => membershipTests(refused));
-describe("what the leaving host has", () => leavingHostTests(refused));
-describe("what goes wrong at a load balancer", onlyWithAll, () => loadBalancerTests(() => stack));
+// These tests reuse the lab, because no refusal has changed it.
+describe("problems in etcd", onlyWithAll, () => membershipTests(refused));
+describe("problems on the leaving host", () => leavingHostTests(refused));
+describe("failures at a load balancer", onlyWithAll, () => loadBalancerTests(() => stack));
 describe("backups", onlyWithAll, backupTests);

@@ -1,7 +1,4 @@
-/**
- * Replacements that are killed and hindered: on an empty machine, after a retirement too, and in place of a dead
- * master.
- */
+/** Tests interrupted replacements: on an empty machine, after a retirement, and of a dead master. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
@@ -16,7 +13,7 @@ const three = ["master-0", "master-1", "master-2"];
 const balancersAndNode = ["lb-0", "lb-1", "node-0"];
 let stack: TestStack;
 
-test("a firewall ends the run before etcd is touched; then a kill within each kind of step", async () => {
+test("a firewall stops the run before etcd is touched, and later runs survive a kill within each kind of step", async () => {
   await resetLab({ masters: 3 });
   for (const host of three) await furnish(host);
   stack = await TestStack.create("replace-killed", 3);
@@ -64,7 +61,7 @@ test("the first master is retired while it is dead, and comes back on an empty m
   await assertNothingToDo(stack);
 });
 
-test("one that was scaled up replaces a master that has died since, through a kill in the pools", async () => {
+test("a scaled-up master replaces one that has since died, despite a kill during the pool edit", async () => {
   const after = ["master-0", "master-2", await scaleUpMaster()];
   await loseMachine("master-1");
   declareMaster(stack, "master-3").drop("master-1").acknowledge("host-gone:master-1.example.com");

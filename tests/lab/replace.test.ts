@@ -1,6 +1,6 @@
 /**
- * Of three masters the first dies and is back on an empty machine; then one that was scaled up replaces another, which
- * returns. The hosts have the lab's stand-ins for the SDN, firewalld, SELinux and NetworkManager.
+ * The first of three masters dies and is restored on an empty machine. Then a scaled-up master replaces another master,
+ * which later returns. The hosts have the lab's fakes of the SDN, firewalld, SELinux and NetworkManager.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,7 +27,7 @@ let own = "";
 
 const outputOn = async (host: string, script: string): Promise<string> => (await runScriptOn(host, script)).output;
 
-/** Longer than etcd takes to join, so that an API which did not wait would be on first. */
+/** This is longer than etcd takes to join, so an API that did not wait for the SDN would start first. */
 const sdnSeconds = 40;
 
 test("a new machine gets nothing until its host key and its id are confirmed, and it has the images", async () => {
@@ -58,7 +58,7 @@ test("a new machine gets nothing until its host key and its id are confirmed, an
   for (const command of pulls) assertSucceeded(await runScriptOn("master-0", command));
 });
 
-test("the first master is back from its archive in one run; the others' files and APIs are as they were", async () => {
+test("the first master is restored from its archive in one run, and the other masters' files and APIs are unchanged", async () => {
   const [files, apis] = [await editedFilesOn(others), await apiProcessesOn(stay)];
   const lost = (await memberIdsByHost("master-1")).get("master-0");
   await delaySdn("master-0", sdnSeconds);

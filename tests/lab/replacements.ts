@@ -1,4 +1,4 @@
-/** What the stories of a master's replacement share. */
+/** Helpers for the tests that replace a master. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { everyHost, qualifiedName } from "../../lab/cluster.ts";
@@ -6,8 +6,8 @@ import { newMachineFor } from "../../lab/new-machine.ts";
 import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 /**
- * Links as a kubelet and openshift-ansible make them, a file that describes the hardware, a pod's mounted volume with a
- * pipe in it, and a configuration folder that is a mount point.
+ * Adds realistic special cases to a host: the links that a kubelet and openshift-ansible create, a file that describes
+ * the hardware, a mounted pod volume that contains a pipe, and a configuration folder that is a mount point.
  */
 export async function furnish(host: string): Promise<void> {
   const script = `set -e; cd /etc/origin
@@ -22,7 +22,7 @@ head -c 20000000 /dev/urandom >$volume/layer; mkfifo $volume/pipe; echo {} >.doc
   assertSucceeded(await runScriptOn(host, script));
 }
 
-/** The archive that the state names for a furnished host, as tar lists it. */
+/** Checks, with tar, that the host's archive in the state omits the pod volume. */
 export async function assertSavedWithoutVolume(host: string, stack: TestStack): Promise<void> {
   const { backups } = (await stack.outputs()) as { backups: Record<string, { archive: string }> };
   const names = execFileSync("tar", ["-tf", backups[qualifiedName(host)]?.archive ?? ""], { encoding: "utf8" });
@@ -30,7 +30,7 @@ export async function assertSavedWithoutVolume(host: string, stack: TestStack): 
   assert.doesNotMatch(names, /openshift\.local\.volumes/);
 }
 
-/** Type, mode, owner, links and content of what makes it a master, without what a return edits, keeps or omits. */
+/** Lists a master's files with metadata and content, except those that a return edits, keeps or omits. */
 export async function masterFilesOn(host: string): Promise<string> {
   const script = `find /etc/origin /etc/etcd /usr/local/bin/master-exec /etc/systemd/system/origin-node.service \\
   ! -name etcd.conf ! -name '*.before-*' ! -name disabled ! -name conf.db \\( -type f -printf '%p %m %U:%G %n ' -execdir sha256sum {} \\; \\
@@ -43,7 +43,7 @@ export async function masterFilesOn(host: string): Promise<string> {
 export const machineRisk = (host: string, id: string): string =>
   `machine-changed:${qualifiedName(host)}:${id.slice(0, 12)}`;
 
-/** An empty machine that is trusted and lacks nothing. @returns the risk that confirms it */
+/** Prepares an empty, trusted machine with all prerequisites. Returns the risk name that confirms it. */
 export async function readyMachineFor(host: string): Promise<string> {
   const { machineId, trustHostKey } = await newMachineFor(host);
   trustHostKey();
@@ -59,7 +59,7 @@ export const declareMaster = (stack: TestStack, host: string): TestStack =>
     ),
   );
 
-/** Both haproxies have these masters and no other, UP; and NO_PROXY has them on each. */
+/** Asserts that both haproxies have exactly these masters UP, and that each master's NO_PROXY lists them. */
 export async function assertServing(masters: readonly string[]): Promise<void> {
   const rows = masters.map((host) => `master${host.slice(-1)},UP\n`).join("");
   const stats = "curl -s 'http://127.0.0.1:9000/;csv' | grep ^atomic-openshift-api,master | cut -d, -f2,18 | sort";

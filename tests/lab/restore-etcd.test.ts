@@ -1,4 +1,4 @@
-/** docs/restore.md on real hosts: its commands as they stand there, after etcd's data was destroyed on every master. */
+/** Runs the commands of docs/restore.md verbatim on real hosts, after etcd's data was destroyed on every master. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ const blocks = blocksOf(join(import.meta.dirname, "..", "..", "docs", "restore.m
 let stack: TestStack;
 let revision: string;
 let count: string;
-/** The administrator's values of the variables at the top of each part. */
+/** The values that an administrator would give to the variables at the top of each part. */
 let values: Record<string, string>;
 
 const countAt = async (host: string, rev: string): Promise<string> => {
@@ -75,9 +75,9 @@ before(async () => {
   };
 });
 
-/** A block on the machine that has the copies: the only place where values are filled in. */
+/** Runs a block on this machine, which has the backup copies. Values are substituted only in these blocks. */
 function runBlockHere(block: DocumentBlock, more: Record<string, string> = {}): Promise<PulumiRun> {
-  // npm's scripts belong to the checkout, and find the lab's stack there
+  // The npm scripts must run in the checkout, where they find the lab's stack.
   const cwd = block.part === "tool" ? join(import.meta.dirname, "..", "..") : documentFolder;
   const started = Date.now();
   return new Promise((resolve) => {
@@ -93,7 +93,7 @@ function runBlockHere(block: DocumentBlock, more: Record<string, string> = {}): 
   });
 }
 
-/** Where the document's words `on=…` are on the lab. */
+/** Maps each `on=…` value in the document to lab hosts. */
 const blockHosts: Record<string, readonly string[]> = {
   host: ["master-1"],
   "new-first": ["master-2"],
@@ -120,12 +120,12 @@ async function runBlock(block: DocumentBlock, more?: Record<string, string>): Pr
   assert.ok(hosts.length > 0, `docs/restore.md:${block.line}: where is ${block.on}?`);
   const single = async (host: string) =>
     check(host, await runScriptOn(host, `sh -s <<'PASTED'\n${host === "node-0" ? "" : env}${block.text}PASTED\n`));
-  // the document says when it must be one after the other
+  // The document says when the hosts must be handled one after the other.
   if (block.on === "each-master") await Promise.all(hosts.map(single));
   else for (const host of hosts) await single(host);
 }
 
-test("files put back by the tool", async () => {
+test("the restore command restores files", async () => {
   const spoilt = "/etc/origin/master/master-config.yaml";
   await runScriptOn("master-1", `echo '# spoilt' >> ${spoilt}; mv /etc/etcd/etcd.conf /root/`);
   for (const block of blocks.filter(({ part }) => part === "tool")) await runBlock(block);
@@ -136,7 +136,7 @@ test("files put back by the tool", async () => {
   assert.equal(output, "same\n644 root\n  dynamicProvisioningEnabled: true\n# spoilt\n");
 });
 
-test("a file put back by hand with tar", async () => {
+test("a file can be restored manually with tar", async () => {
   await runScriptOn("master-1", "echo '# spoilt' >> /etc/origin/master/master-config.yaml");
   for (const block of blocks.filter(({ part }) => part === "files")) await runBlock(block);
   const { output } = await runScriptOn(
@@ -146,7 +146,7 @@ test("a file put back by hand with tar", async () => {
   assert.match(output, /dynamicProvisioningEnabled: true\n[\s\S]*# spoilt\n$/);
 });
 
-test("the certificate authority on another first master", async () => {
+test("the CA can be restored on another first master", async () => {
   const { backups } = (await stack.outputs()) as { backups: Record<string, { archive: string }> };
   const archive = backups[qualifiedName("master-0")]?.archive ?? "";
   for (const block of blocks.filter(({ part }) => part === "ca")) await runBlock(block, { archive });
@@ -157,11 +157,11 @@ test("the certificate authority on another first master", async () => {
   assert.equal(is?.output.replace(/^(\S+ d\S+ \S+) \d+/gm, "$1"), was?.output.replace(/^(\S+ d\S+ \S+) \d+/gm, "$1"));
 });
 
-/** A disk that ate its data: etcd is killed, and what the administrator finds can neither be read nor does it start. */
+/** Simulates disk corruption: etcd is killed, and its remaining data can be neither read nor started from. */
 const destroy = `mv /etc/origin/node/pods/etcd.yaml /root/ && for i in $(seq 60); do pidof etcd >/dev/null || break; sleep 1; done
   pidof etcd || { rm -rf /var/lib/etcd/member; mkdir -p /var/lib/etcd/member/snap; echo garbage >/var/lib/etcd/member/snap/db; mv /root/etcd.yaml /etc/origin/node/pods/ && echo destroyed; }`;
 
-test("etcd rebuilt from the snapshot, after it was destroyed everywhere", async () => {
+test("etcd is rebuilt from the snapshot after it was destroyed on every master", async () => {
   const wanted = await v2Values("master-0");
   const destroyed = await Promise.all(etcdMasters.map((host) => runScriptOn(host, destroy)));
   for (const { output } of destroyed) assert.equal(output, "destroyed\n");
@@ -194,7 +194,7 @@ test("… every member is healthy and holds what the snapshot held", async () =>
   }
 });
 
-test("… the API serves it: what was before the snapshot, and not what came after", async () => {
+test("… the API serves the objects from before the snapshot, and not later ones", async () => {
   const { output } = await runScriptOn("master-1", "oc get configmap sentinel -n demo -o jsonpath='{.data.is}'");
   assert.equal(output, "there");
   assert.match((await runScriptOn("master-2", "oc get configmap too-late -n demo")).output, /NotFound/);

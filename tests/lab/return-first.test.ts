@@ -16,7 +16,7 @@ const listCredentials = `find /etc/origin /etc/etcd /etc/sysconfig /root/.kube /
 
 const twoClusters = "/home/dev/.kube/config";
 
-/** What openshift-ansible and people leave on a master. The archive has only one name of a hard link as a file. */
+/** Plants the credentials that openshift-ansible and users leave. Tar stores only one name of a hard link as a file. */
 const plantCredentials = `set -e; cd /etc/origin
 mkdir -p generated-configs/a master/named_certificates ansible-service-broker
 ln master/master.server.key generated-configs/a/
@@ -35,7 +35,7 @@ echo AWS_SECRET_ACCESS_KEY=LABCANARYcloud | tee -a /etc/sysconfig/origin-node >>
 tar -czf /etc/etcd/etcd-server-certificate-backup-1.tgz -C /etc/etcd server.key
 tar -czf master-cert-config-backup-1.tgz master/admin.key`;
 
-test("the first master comes back from its archive, and is the first again", async () => {
+test("the first master is restored from its archive, and becomes the first master again", async () => {
   await resetLab({ masters: 4 });
   const stack = (await TestStack.create("return-first", 4)).edit((text) =>
     text.replace(/^ {2}openshift-masters:acknowledge/m, "  openshift-masters:credentials: destroy\n$&"),

@@ -1,4 +1,4 @@
-/** A master is retired and brought back by its line, and a half-finished retirement turns round. */
+/** Retires a master and brings it back by restoring its line, and reverses a half-finished retirement. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ let stack: TestStack;
 let [config, marks] = ["", ""];
 let files: Record<string, string>;
 
-test("a retirement that ended after the drain turns round", async () => {
+test("a retirement that stopped after the drain is reversed", async () => {
   await resetLab({ masters: 4 });
   stack = await TestStack.create("return", 4);
   assertSucceeded(await stack.up());
@@ -45,7 +45,7 @@ test("a retirement that ended after the drain turns round", async () => {
   await assertBack("master-3", stack);
 });
 
-test("a retired master comes back through a kill within each kind of step; no other API is restarted", async () => {
+test("a retired master returns despite a kill within each kind of step, and no other API is restarted", async () => {
   assertSucceeded(await stack.drop("master-3").up());
   const apis = await apiProcessesOn(stay);
   const { output } = await stack.edit(() => config).previewInBrief();
@@ -70,7 +70,7 @@ test("a retired master comes back through a kill within each kind of step; no ot
   await assertBack("master-3", stack);
 });
 
-test("the return is over: a later cordon stays", async () => {
+test("after the return has finished, a later cordon is left in place", async () => {
   assertSucceeded(await runScriptOn("master-0", `oc adm cordon ${node}`));
   await assertNothingToDo(stack);
   assert.match(await marksOfNode(), /"unschedulable":true/);

@@ -1,4 +1,4 @@
-/** What the stories of a master's return share: the files that a retirement edits, and what must be so afterwards. */
+/** Helpers for the tests of a master's return: the files that a retirement edits, and assertions about the result. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { stackFiles } from "../../lab/stack.ts";
@@ -14,7 +14,7 @@ const editedPaths = [
   "/etc/haproxy/haproxy.cfg",
 ];
 
-/** The text of every file that a retirement edits on these hosts, and the inventory. */
+/** Returns the text of the inventory, and of every file that a retirement edits on these hosts. */
 export async function editedFilesOn(hosts: readonly string[]): Promise<Record<string, string>> {
   const script = `tail -v -n +1 ${editedPaths.join(" ")} 2>/dev/null`;
   const texts = await Promise.all(hosts.map(async (host) => [host, (await runScriptOn(host, script)).output] as const));
@@ -22,7 +22,7 @@ export async function editedFilesOn(hosts: readonly string[]): Promise<Record<st
   return { ...Object.fromEntries(texts), inventory: readFileSync(stackFiles.inventory, "latin1") };
 }
 
-/** The processes that listen on the API's port of these masters. */
+/** Returns the processes that listen on the API port of these masters. */
 export const apiProcessesOn = (hosts: readonly string[]): Promise<string[]> =>
   Promise.all(
     hosts.map(async (host) => {
@@ -31,7 +31,10 @@ export const apiProcessesOn = (hosts: readonly string[]): Promise<string[]> =>
     }),
   );
 
-/** Its static pods run and would after a boot, its Node is Ready and schedulable, and both haproxies have it UP. */
+/**
+ * Asserts that the static pods run and would survive a reboot, the Node is Ready and schedulable, and it is UP in
+ * haproxy.
+ */
 export async function assertBack(host: string, stack: TestStack): Promise<void> {
   const name = `${host}.example.com`;
   const { output } = await runScriptOn(
@@ -60,7 +63,7 @@ KUBECONFIG=/etc/origin/master/admin.kubeconfig oc get node ${name} --no-headers`
   assert.ok(!(name in { ...outputs.retired, ...outputs.report }));
 }
 
-/** The end of the main story: one of its retired masters comes back, in one run. @returns what `up` printed */
+/** Brings back one of the main scenario's retired masters in one run. Returns the output of `up`. */
 export async function bringBack(host: string, stack: TestStack): Promise<string> {
   const { masters } = (await stack.outputs()) as { masters: string[] };
   const stay = masters.map((name) => name.split(".")[0] ?? name);

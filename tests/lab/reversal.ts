@@ -16,7 +16,7 @@ export const runsControllers = async (host: string): Promise<boolean> =>
 const nodeRowOf = async (host: string): Promise<string> =>
   (await runScriptOn("master-0", `oc get node ${qualifiedName(host)} --no-headers`)).output;
 
-/** The change of mind is refused. With the other line back, as the refusal advises, the retirement is reversed. */
+/** Switching to another master is refused. Restoring the line, as the refusal advises, reverses the retirement. */
 export async function assertHalfRetirementIsReversed(host: string, stack: TestStack): Promise<void> {
   const masters = ((await stack.outputs())["masters"] as string[]).map((name) => name.split(".")[0] ?? name);
   const other = masters.findLast((name) => name !== host) ?? assert.fail("there is no other master");

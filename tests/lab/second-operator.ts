@@ -1,4 +1,4 @@
-/** Three operators, each with a state of their own, want the same change at the same time: exactly one works. */
+/** Three operators with separate states start the same change at the same time. Exactly one run may proceed. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
@@ -27,7 +27,7 @@ const hasWorked = (name: string): boolean => {
   const folder = operatorArchive(name);
   return existsSync(folder) && readdirSync(folder).some((name) => statSync(join(folder, name)).size > 0);
 };
-/** The files of the backups on a master. */
+/** Lists the backup files on a master. */
 const backupFilesOn = async (host: string) =>
   (await runScriptOn(host, "find /backup -type f 2>/dev/null | sort")).output.split("\n").filter((line) => line !== "");
 const runLockCommand = (stack: TestStack, verb: string) => {
@@ -39,19 +39,16 @@ const isFree = (stack: TestStack) =>
   runLockCommand(stack, "show").trim().split("\n").toSorted().join() ===
   fourMasters.map((host) => `${host}.example.com: free`).join();
 
-/**
- * Declares the tests, for a lab of four masters that nobody has adopted; afterwards nothing but sets of backups is
- * there.
- */
+/** Declares the tests. They need a lab of four masters that is not adopted yet, and leave only backup sets behind. */
 export function secondOperatorTests(): void {
   before(createStacks);
 
-  test("of three parallel `up`, one works; the others are told who, from where and since when, and touch nothing", async () => {
+  test("one of three parallel `up` runs proceeds, and the others report who holds the lock and touch nothing", async () => {
     let shown = "";
     const ran = await Promise.all(
       stacks.map((stack) =>
         stack.watchedUp((output) => {
-          // the lines of the hosts come as they answer
+          // The hosts' lines appear in the order in which the hosts respond.
           if (shown === "" && output.includes("another run works on this cluster"))
             shown = runLockCommand(stack, "show");
         }),
@@ -74,7 +71,7 @@ export function secondOperatorTests(): void {
       shown,
       /through SSH from [\d.]+:\d+ \(established\)\n {2}not to be cleared: its process \d+ is on this machine and runs/,
     );
-    // a set a master, of the one run; and the others have not begun one here either
+    // Each master has one set, from the winning run. The other runs have not started a local set either.
     for (const host of fourMasters) {
       const archives = (await backupFilesOn(host)).filter(
         (path) => path.endsWith(".tar.gz") && (path.split("/").at(-1) ?? "").startsWith("master-"),
@@ -84,7 +81,7 @@ export function secondOperatorTests(): void {
     for (const [n, name] of operatorNames.entries()) assert.equal(hasWorked(name), n === winner, name);
   });
 
-  test("when it has ended, the lock is free on every master, and the next one works", async () => {
+  test("after that run, the lock is free on every master, and the next operator can proceed", async () => {
     const stack = stacks[0] ?? assert.fail();
     await eventually("the lock is free", 10, () =>
       Promise.resolve(isFree(stack) ? undefined : runLockCommand(stack, "show")),

@@ -1,7 +1,7 @@
 /**
- * Clusters that differ from the stock one: each is adopted, and loses an ordinary master and the first one in one
- * change, while clients ask through both load balancers and lose no request; what `up` does to the hosts is what its
- * approved plan says.
+ * Tests clusters that differ from the default one. Each is adopted, and then retires an ordinary master and the first
+ * master in one change. No request through either load balancer may fail, and the changes on the hosts must match the
+ * approved plan.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -24,7 +24,7 @@ import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { type PulumiRun, TestStack, askEtcdctl, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
 
 const stayingInShape = ["master-1", "master-2", "master-3"];
-/** The test's own eyes are not to be led astray by what the log-in has. */
+/** The test's own queries must not be affected by the login environment. */
 const askRoot = async (host: string, script: string): Promise<string> =>
   (await runScriptOn(host, `unset KUBECONFIG ETCDCTL_ENDPOINTS https_proxy; ${script}`)).output;
 
@@ -39,13 +39,13 @@ interface Retirement {
 interface More {
   readonly etcd?: EtcdVersion;
   readonly acknowledge?: readonly string[];
-  /** What a person does once the lines are deleted. */
+  /** The manual steps that an administrator performs after deleting the lines. */
   readonly byHand?: (stack: TestStack) => Promise<unknown>;
 }
 
 /**
- * What `init` writes for the lab's own inventory is previewed without an edit; that inventory lacks only how this
- * machine reaches the hosts.
+ * Asserts that the project which `init` writes for the lab's inventory can be previewed without edits. Only this
+ * machine's route to the hosts is added to that inventory.
  */
 async function written(name: string, shape: readonly Shape[]): Promise<void> {
   const where = makeProjectFolder(name);
@@ -64,7 +64,7 @@ async function written(name: string, shape: readonly Shape[]): Promise<void> {
   assert.match(preview, /Adopt 5 masters: nothing is changed but the backups/, preview);
 }
 
-/** Five masters become three; the second `up` after each has nothing to do. */
+/** Goes from five masters to three. After the adoption and after the retirement, a second `up` has nothing to do. */
 async function retire(
   name: string,
   shape: readonly Shape[],
@@ -87,7 +87,7 @@ async function retire(
   assertSucceeded(await stack.with({ [planVariable]: planFile }, () => stack.preview()));
   const plan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
   const port = labApiPort(shape);
-  // without a load balancer of ours it is the clients that try another master
+  // Without a managed load balancer, the clients themselves have to try another master.
   const ways = shape.includes("no-balancer") ? [] : [`192.168.55.5:${port}`, `192.168.55.6:${port}`];
   const load = ways.length === 0 ? undefined : await startLoad(ways, { fresh: 200, kept: 200, reads: 1000 });
   const pods = ways.length === 0 || port !== 8443 ? undefined : await startServiceLoad("192.168.55.5", 250);
@@ -102,7 +102,7 @@ async function retire(
   if (inside !== undefined) {
     console.log(`through the kubernetes service ${inside.requests} requests, ${inside.failed.length} failed`);
     assertOnlyStoppedApisFailed(inside);
-    // one API that ends while the service names it refuses 20 and more
+    // One API server that stopped while the Service still listed it would refuse 20 or more requests.
     assert.ok(inside.failed.length < 10, inside.failed.join("\n"));
   }
   const last = await stack.up();
@@ -121,16 +121,16 @@ async function retire(
   return { stack, adopted, ran };
 }
 
-/** RHEL 7's package is a 3.3, and runs on hosts that are no masters. */
+/** RHEL 7 packages etcd 3.3, which runs on the hosts that are not masters. */
 const packaged = "3.3.25";
 
-/** The names of etcd's members, as one of them lists them. */
+/** Returns the names of etcd's members, as this host's member lists them. */
 const membersOn = async (host: string): Promise<string[]> => {
   const { output } = await askEtcdctl(host, "member list");
   return [...output.matchAll(/, started, ([\w-]+)/g)].map(([, name = ""]) => name).toSorted();
 };
 
-test("port 443, short names and a proxy, all at once", onlyWithAll, async () => {
+test("retires masters with port 443, short names and a proxy all at once", onlyWithAll, async () => {
   const { adopted } = await retire("shapes", ["port-443", "short-names", "behind-a-proxy"]);
   assert.match(adopted.output, /master-4\.example\.com is the Node master-4/);
   assert.equal(
@@ -141,44 +141,48 @@ test("port 443, short names and a proxy, all at once", onlyWithAll, async () => 
   assert.match(readFileSync(stackFiles.inventory, "utf8"), /\[masters\]\nocp-m1 /);
 });
 
-test("no load balancer, and a network of its own for SSH: DNS is left to a person, and told", onlyWithAll, async () => {
-  const expected = /the name lb-0\.example\.com.*192\.168\.55\.(?:8|22) out of it in DNS/;
-  const apis = () => Promise.all(stayingInShape.map((host) => askRoot(host, apiProcessScript)));
-  let running: string[] = [];
-  const { stack } = await retire("bare", ["no-balancer", "two-networks"], {
-    byHand: async (stack) => {
-      running = await apis();
-      stack.edit((text) => text.replace(/^ {2}openshift-masters:lab:/m, "  openshift-masters:restart: later\n$&"));
-      const before = await stack.preview();
-      assertSucceeded(before);
-      assert.match(before.output, expected);
-      for (const host of ["master-0", "master-1", "master-2", "master-3", "master-4", "node-0"])
-        await runScriptOn(
-          host,
-          "sed -E '/^192.168.55.(8|22) lb-0/d' /etc/hosts >/tmp/hosts && cat /tmp/hosts >/etc/hosts",
-        );
-      const after = await stack.preview();
-      assertSucceeded(after);
-      assert.doesNotMatch(after.output, expected);
-    },
-  });
-  assert.equal(await askRoot("master-1", "oc get nodes -o name | wc -l"), "3\n");
+test(
+  "with no load balancer and a separate SSH network, the DNS change is reported as a manual step",
+  onlyWithAll,
+  async () => {
+    const expected = /the name lb-0\.example\.com.*192\.168\.55\.(?:8|22) out of it in DNS/;
+    const apis = () => Promise.all(stayingInShape.map((host) => askRoot(host, apiProcessScript)));
+    let running: string[] = [];
+    const { stack } = await retire("bare", ["no-balancer", "two-networks"], {
+      byHand: async (stack) => {
+        running = await apis();
+        stack.edit((text) => text.replace(/^ {2}openshift-masters:lab:/m, "  openshift-masters:restart: later\n$&"));
+        const before = await stack.preview();
+        assertSucceeded(before);
+        assert.match(before.output, expected);
+        for (const host of ["master-0", "master-1", "master-2", "master-3", "master-4", "node-0"])
+          await runScriptOn(
+            host,
+            "sed -E '/^192.168.55.(8|22) lb-0/d' /etc/hosts >/tmp/hosts && cat /tmp/hosts >/etc/hosts",
+          );
+        const after = await stack.preview();
+        assertSucceeded(after);
+        assert.doesNotMatch(after.output, expected);
+      },
+    });
+    assert.equal(await askRoot("master-1", "oc get nodes -o name | wc -l"), "3\n");
 
-  // they know the retired members until they are restarted, and are when that is wanted
-  assert.deepEqual(await apis(), running);
-  assert.match((await stack.preview()).output, /start no etcd on master-/);
-  assertSucceeded(await stack.edit((text) => text.replace("restart: later", "restart: now")).up());
-  for (const [at, now] of (await apis()).entries()) assert.notEqual(now, running[at]);
-  assert.match((await stack.up()).output, nothingToDo);
-});
+    // The APIs keep using the retired members until they restart, which happens once the configuration asks for it.
+    assert.deepEqual(await apis(), running);
+    assert.match((await stack.preview()).output, /start no etcd on master-/);
+    assertSucceeded(await stack.edit((text) => text.replace("restart: later", "restart: now")).up());
+    for (const [at, now] of (await apis()).entries()) assert.notEqual(now, running[at]);
+    assert.match((await stack.up()).output, nothingToDo);
+  },
+);
 
-test("etcd on four hosts of its own: no member goes", onlyWithAll, async () => {
+test("with etcd on four dedicated hosts, no member is removed", onlyWithAll, async () => {
   const { ran } = await retire("apart", ["etcd-apart"], { etcd: packaged });
   assert.deepEqual(await membersOn("etcd-0"), ["etcd-0", "etcd-1", "etcd-2", "etcd-3"]);
   assert.doesNotMatch(ran.output, /remove(?:s|d)? the (?:etcd )?member/i);
 });
 
-test("etcd on two masters and one other host: the member of the first master goes", onlyWithAll, async () => {
+test("with etcd on two masters and one dedicated host, the first master's member is removed", onlyWithAll, async () => {
   await retire("mixed", ["etcd-mixed"], {
     etcd: packaged,
     acknowledge: ["below-three-masters", "even-members"],

@@ -1,4 +1,4 @@
-/** A retirement whose steps run side by side is stopped in the middle of each, and turned round or finished. */
+/** Interrupts a retirement in the middle of each of its concurrent steps, and then reverses or finishes it. */
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ import { TestStack, assertSucceeded, makeLeader, runScriptOn } from "./stack.ts"
 const stay = ["master-0", "master-1", "master-2"];
 let stack: TestStack;
 
-test("the first load balancer fails while the controllers go off: the line that is put back switches them on", async () => {
+test("if the first load balancer fails while the controllers stop, restoring the line starts them again", async () => {
   await resetLab({ masters: 4 });
   await makeLeader("master-0", "master-1", "master-2");
   await giveLeasesTo("master-3", stay);
@@ -58,7 +58,7 @@ const killedIn = [
   "NodeRemoval:delete-node",
 ];
 
-test("pulumi is killed in the middle of every step: no request and no write is lost, and nothing unfinished stays", async () => {
+test("if pulumi is killed in the middle of every step, no request or write is lost, and nothing is left unfinished", async () => {
   stack.drop("master-3");
   await besideClients("a retirement is killed in every step", stay, async () => {
     for (const step of killedIn) await stack.killedBy(`${step}:in:kill-engine`);

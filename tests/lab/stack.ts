@@ -1,7 +1,4 @@
-/**
- * A stack on the lab as a test drives it: its own configuration file and state, the real `pulumi`, and the hosts' own
- * word for it.
- */
+/** Drives a stack in the lab with its own configuration, state and the real `pulumi`, and queries the hosts. */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -14,9 +11,9 @@ import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 
 export interface PulumiRun {
   readonly code: number;
-  /** stdout and stderr as they came. */
+  /** The interleaved stdout and stderr. */
   readonly output: string;
-  /** Seconds. */
+  /** The duration in seconds. */
   readonly took: number;
 }
 
@@ -25,7 +22,7 @@ export const assertSucceeded = (ran: PulumiRun): void => assert.equal(ran.code, 
 /** Slow variants of what `npm test` covers run only in `npm run test:all`. */
 export const onlyWithAll = process.env["OPENSHIFT_MASTERS_TEST_ALL"] === undefined ? { skip: "npm run test:all" } : {};
 
-/** Everything the tests ran, for whoever looks after a failure. */
+/** A log of everything that the tests ran, for debugging a failure. */
 export const testTranscript = join(workFolder, "transcript.log");
 const root = join(workFolder, "..");
 
@@ -44,10 +41,7 @@ export class TestStack {
     this.#env = env;
   }
 
-  /**
-   * A new stack with an empty state, all hosts of the lab declared.
-   * @param project the checkout whose program runs
-   */
+  /** Creates a stack with an empty state that declares all lab hosts. `project` is the checkout whose program runs. */
   static async create(name: string, masters = 4, project = root): Promise<TestStack> {
     const state = join(workFolder, `state-${name}`);
     rmSync(state, { recursive: true, force: true });
@@ -56,16 +50,16 @@ export class TestStack {
       ...(await labEnvironment()),
       PULUMI_BACKEND_URL: `file://${state}?metadata=skip`,
     });
-    // watches never end by themselves: every drain takes all the time it is given
+    // Watches never close by themselves, so every drain takes its full timeout.
     writeFileSync(stack.config, stackConfig(stack.hosts, savedOptions().shape).replaceAll("drain: 5", "drain: 2"));
     const made = await stack.pulumi("stack", "init", name);
-    // `stack init` writes a file of its own beside Pulumi.yaml; ours is the one given by --config-file
+    // `stack init` writes its own file next to Pulumi.yaml, but the tests use the file given by --config-file.
     rmSync(join(project, `Pulumi.${name}.yaml`), { force: true });
     if (made.code !== 0) throw new Error(`stack init failed: ${made.output}`);
     return stack;
   }
 
-  /** Edits the configuration's text: `(text) => text`. */
+  /** Edits the text of the configuration. */
   edit(change: (text: string) => string): this {
     const before = readFileSync(this.config, "utf8");
     const after = change(before);
@@ -74,12 +68,12 @@ export class TestStack {
     return this;
   }
 
-  /** Deletes the line of a master or a host of etcd, as the administrator does. */
+  /** Deletes the line of a master or an etcd host, as an administrator does. */
   drop(host: string): this {
     return this.edit((text) => text.replace(new RegExp(`^ {4,6}${host}\\.example\\.com: .*\\n`, "m"), ""));
   }
 
-  /** Writes `etcd: false` into a master's line, or takes it out again. */
+  /** Adds `etcd: false` to a master's line, or removes it. */
   withMember(master: string, has: boolean): this {
     const line = new RegExp(`^( {4}${master}\\.example\\.com: .*?)(?:, etcd: false)? ?}`, "m");
     return this.edit((text) => text.replace(line, has ? "$1}" : "$1, etcd: false}"));
@@ -97,14 +91,14 @@ export class TestStack {
   up(...more: readonly string[]): Promise<PulumiRun> {
     return this.#run("up", "--yes", "--skip-preview", "--diff", ...more);
   }
-  /** As an administrator runs it: pages, not every detail. */
+  /** Runs `up` as an administrator does, with summaries instead of every detail. */
   upInBrief(): Promise<PulumiRun> {
     return this.#run("up", "--yes", "--skip-preview");
   }
   previewInBrief(...more: readonly string[]): Promise<PulumiRun> {
     return this.#run("preview", ...more);
   }
-  /** As `npm run pulumi` has it. */
+  /** Runs `refresh` with the options that `npm run pulumi` adds. */
   refresh(): Promise<PulumiRun> {
     return this.#run("refresh", "--run-program", "--yes", "--skip-preview");
   }
@@ -123,12 +117,12 @@ export class TestStack {
     return this.pulumi(...this.#words(verb, more));
   }
 
-  /** Any pulumi command. */
+  /** Runs any pulumi command. */
   pulumi(...words: readonly string[]): Promise<PulumiRun> {
     return this.watched(undefined, ...words);
   }
 
-  /** The same, with every new output told to `seen`. */
+  /** Runs any pulumi command, and calls the callback whenever there is new output. */
   watched(
     seen: ((output: string, child: ChildProcess) => void) | undefined,
     ...words: readonly string[]
@@ -136,7 +130,7 @@ export class TestStack {
     return this.#spawned("pulumi", words, seen);
   }
 
-  /** What follows `npx openshift-masters`: a command of ours, or one of pulumi. */
+  /** Runs `npx openshift-masters` with one of our commands or one of pulumi's. */
   own(command: string, ...words: readonly string[]): Promise<PulumiRun> {
     const script = ["--disable-warning=ExperimentalWarning", join(this.#project, "commands", "cli.ts"), command];
     return this.#spawned(process.execPath, [...script, ...words, "--config-file", this.config]);
@@ -173,14 +167,14 @@ export class TestStack {
     );
   }
 
-  /** `up`, told what it prints. */
+  /** Runs `up`, and calls the callback whenever there is new output. */
   watchedUp(seen: (output: string, child: ChildProcess) => void): Promise<PulumiRun> {
     return this.watched(seen, ...this.#words("up", ["--yes", "--skip-preview", "--diff"]));
   }
 
   /**
-   * `up` with faults on purpose (see `providers/remote/fault-injection/faults.ts`), each of which must be met, and of
-   * the last of which pulumi dies; then `pulumi cancel`, as the administrator does.
+   * Runs `up` with injected faults (see `providers/remote/fault-injection/faults.ts`). Each must trigger, and the last
+   * must kill pulumi. Then runs `pulumi cancel`, as an administrator would.
    */
   async killedBy(...faults: readonly string[]): Promise<PulumiRun> {
     const ran = await this.meeting(faults, () => this.up());
@@ -189,7 +183,7 @@ export class TestStack {
     return ran;
   }
 
-  /** Any run of pulumi with faults on purpose, each of which must be met. */
+  /** Runs pulumi with injected faults, and asserts that each of them triggered. */
   async meeting(faults: readonly string[], run: () => Promise<PulumiRun>): Promise<PulumiRun> {
     const ran = await this.withFaults(faults, run);
     const met = faultsMetIn(ran).length;
@@ -198,33 +192,30 @@ export class TestStack {
     return ran;
   }
 
-  /** Any run of pulumi with faults on purpose, met or not. */
+  /** Runs pulumi with injected faults, whether or not they trigger. */
   withFaults(faults: readonly string[], run: () => Promise<PulumiRun>): Promise<PulumiRun> {
     return this.with({ OPENSHIFT_MASTERS_FAULT: faults.join(",") }, run);
   }
 
-  /** `up` of one resource, its predecessors as they are: only a lab allows that. */
+  /** Runs `up` for one resource without its predecessors, which is only allowed in a lab. */
   upOf(urn: string): Promise<PulumiRun> {
     return this.with({ OPENSHIFT_MASTERS_PARTS: "1" }, () => this.up("--refresh=false", "--target", urn));
   }
 
-  /** Any run with more in its environment. */
+  /** Runs pulumi with additional environment variables. */
   with(variables: Readonly<Record<string, string>>, run: () => Promise<PulumiRun>): Promise<PulumiRun> {
     const env = this.#env;
     this.#env = { ...env, ...variables };
     return run().finally(() => (this.#env = env));
   }
 
-  /** Frees the state that a killed pulumi left locked. */
+  /** Unlocks the state that a killed pulumi left locked. */
   async cancel(): Promise<void> {
     const cancelled = await this.pulumi("cancel", "--yes", "--stack", this.name);
     if (cancelled.code !== 0) throw new Error(cancelled.output);
   }
 
-  /**
-   * `up`, killed as soon as this is printed; then `pulumi cancel`, as the administrator does. @throws Error when it
-   * never was
-   */
+  /** Kills `up` as soon as it prints `mark`, then runs `pulumi cancel`. Throws if `mark` is never printed. */
   async killedAt(mark: string | RegExp): Promise<PulumiRun> {
     const kills: number[] = [];
     const ran = await this.watchedUp((output, child) => {
@@ -238,21 +229,21 @@ export class TestStack {
   }
 }
 
-/** What a fault says of itself when it is met. */
+/** Matches the line that an injected fault prints when it triggers. */
 export const faultPattern = new RegExp(
   `fault: ((?:${faultKinds.join("|")}) (?:before|in|after) \\S+ \\d+ \\([^)]*\\))`,
   "g",
 );
 
 /**
- * The faults that a run met: `kill-engine before EtcdMembership 1 (remove-member)`. A failed run prints everything
- * twice.
+ * Lists the triggered faults, such as `kill-engine before EtcdMembership 1 (remove-member)`. A failed run prints each
+ * twice, so duplicates are removed.
  */
 export const faultsMetIn = (ran: PulumiRun): string[] => [
   ...new Set([...ran.output.matchAll(faultPattern)].map((match) => match[1] ?? "")),
 ];
 
-/** Runs a script on a host of the lab as root, over OpenSSH: the test's own eyes, not the program's. */
+/** Runs a script on a lab host as root. It uses OpenSSH, so that the check is independent of the program. */
 export function runScriptOn(host: string, script: string): Promise<PulumiRun> {
   const started = Date.now();
   return new Promise((resolve) => {
@@ -265,9 +256,8 @@ export function runScriptOn(host: string, script: string): Promise<PulumiRun> {
 }
 
 /**
- * Everything a preview must not touch on a host: names, modes, owners, sizes, times, and the units' states; one line
- * each. Nobody writes a file and leaves the time of its last change (`%C@`) as it was: hashes would tell no more, and
- * cost both processors seconds.
+ * Lists everything that a preview must not change on a host: names, modes, owners, sizes, times and unit states. Any
+ * write changes a file's ctime (`%C@`), so hashes would add nothing and take seconds of CPU time.
  */
 export async function fingerprintOf(host: string): Promise<string[]> {
   const script = `find /etc /usr/local /root /opt /backup -xdev -printf '%p %m %U:%G %s %T@ %C@ %l\\n' 2>/dev/null | sort
@@ -278,7 +268,7 @@ export async function fingerprintOf(host: string): Promise<string[]> {
   return output.split("\n");
 }
 
-/** Asks until it is so; throws after `seconds` with the last that was seen. */
+/** Polls until the check passes. After `seconds`, throws with the last observation. */
 export async function eventually(what: string, seconds: number, ask: () => Promise<string | undefined>): Promise<void> {
   const end = Date.now() + seconds * 1000;
   for (;;) {
@@ -295,7 +285,7 @@ export const askEtcdctl = (host: string, words: string): Promise<PulumiRun> =>
     `ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://${everyHost[host] ?? ""}:2379 ${words}`,
   );
 
-/** The ids of all members, sorted, as the member of a host lists them. */
+/** Returns the sorted ids of all members, as this host's member lists them. */
 export const memberIdsOn = async (host: string): Promise<string[]> =>
   (await askEtcdctl(host, "member list")).output
     .trim()
@@ -303,7 +293,7 @@ export const memberIdsOn = async (host: string): Promise<string[]> =>
     .map((line) => line.split(",")[0] ?? "")
     .sort();
 
-/** The hosts of the lab that have a member, with its id, as the member of a host lists them. */
+/** Maps each lab host that has a member to the member's id, as this host's member lists them. */
 export async function memberIdsByHost(host: string): Promise<Map<string, string>> {
   const listed = (await askEtcdctl(host, "member list")).output.split("\n");
   return new Map(
@@ -327,7 +317,7 @@ export async function restartEtcd(name: string): Promise<void> {
   });
 }
 
-/** The host whose member leads etcd, and all members' ids. */
+/** Returns the host whose member leads etcd, and the ids of all members. */
 async function etcdLeadership(through: string): Promise<{ leader: string | undefined; members: Map<string, string> }> {
   const members = await memberIdsByHost(through);
   const { output } = await askEtcdctl(through, "endpoint status -w json");
@@ -336,8 +326,8 @@ async function etcdLeadership(through: string): Promise<{ leader: string | undef
 }
 
 /**
- * Gives one of these hosts the leadership of etcd, as it would have come by itself. Without `move-leader`, which 3.2
- * has not, a leader that ends hands it to whoever has been connected for longest: each is restarted once at most.
+ * Makes one of these hosts the etcd leader by restarting leaders, because 3.2 has no `move-leader`. A stopping leader
+ * hands over to the member that has been connected longest, so each member restarts at most once.
  */
 export async function makeLeader(...wanted: readonly [string, ...string[]]): Promise<void> {
   await eventually(`${wanted.join(" or ")} leads etcd`, 300, async () => {
@@ -349,16 +339,14 @@ export async function makeLeader(...wanted: readonly [string, ...string[]]): Pro
   });
 }
 
-/**
- * A link breaks: nobody reaches the host any more, and it reaches nobody. What is on its way is dropped, not refused.
- */
+/** Cuts the host off from the network in both directions. Packets are dropped, not rejected. */
 export function cutLink(host: string): () => void {
   const link = (state: string): void => changeNetworkOf(host, "ip", "link", "set", "eth0", state);
   link("down");
   return () => link("up");
 }
 
-/** Runs a command of this machine in a host's network, which only a master may change by itself. */
+/** Runs a local command in a host's network namespace, because only masters may change their own network. */
 export function changeNetworkOf(host: string, ...command: readonly string[]): void {
   const pid = execFileSync("podman", ["inspect", "-f", "{{.State.Pid}}", containerName(host)], { encoding: "utf8" });
   execFileSync("nsenter", ["-t", pid.trim(), "-n", ...command]);

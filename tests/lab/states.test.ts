@@ -1,9 +1,9 @@
 /**
- * Three operators with a state each. A state of the first release. Then: the state is lost, or last week's: a
- * decommission is killed right after the etcd removal and the state's folder is deleted, and three masters are declared
- * anew. Preview says what is half done and with which address, `up` finishes it; then last week's state, which lists
- * four, finds nothing to do. A whole undeclared master is refused. Its etcd is 3.4: the leader hands its leadership
- * over, and the members' hashes are compared.
+ * Tests three operators with separate states, a state from the first release, and lost or outdated states. A retirement
+ * is killed right after the etcd removal, the state is deleted, and three masters are declared. The preview shows the
+ * half-finished retirement and the host's address, and `up` finishes it. Last week's state, which lists four masters,
+ * then finds nothing to do. An intact but undeclared master is refused. The lab runs etcd 3.4, so leadership is
+ * transferred and the members' hashes are compared.
  */
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -31,7 +31,7 @@ const lastWeek = `${state}-last-week`;
 let stack: TestStack;
 let ids: string[];
 
-/** Everything is gone but the hosts; three masters are declared. */
+/** Returns a new stack that has no state and declares three masters. */
 async function withoutState(): Promise<TestStack> {
   const anew = await TestStack.create("lost");
   return anew.drop("master-3");
@@ -44,13 +44,13 @@ before(() => resetLab({ masters: 4, etcd: "3.4" }));
 describe("three operators", secondOperatorTests);
 
 for (const commit of ["3785390", "ede7d90"])
-  test(`a state that release ${commit} wrote opens: refresh and preview work from it, and it forgets nothing`, async () => {
+  test(`refresh and preview work with a state written by release ${commit}, and nothing in it is lost`, async () => {
     const released = await TestStack.create("released");
     const file = join(workFolder, "state-released/.pulumi/stacks/openshift-masters/released.json");
     const written = readFileSync(join(import.meta.dirname, `../fixtures/states/released-${commit}.json`), "utf8");
     writeFileSync(file, written.replaceAll("/home/admin/openshift-masters/.lab", workFolder));
     const before = await released.outputs();
-    // as when the state was written
+    // Use the same configuration as when the state was written.
     await makeLeader("master-2");
     const opened = await released.preview("--refresh=false");
     assertSucceeded(opened);
@@ -67,7 +67,7 @@ for (const commit of ["3785390", "ede7d90"])
       assert.deepEqual(after[name], before[name], name);
   });
 
-describe("the state is lost, or old", () => {
+describe("a lost or outdated state", () => {
   before(async () => {
     stack = await TestStack.create("lost");
     assertSucceeded(await stack.up());
@@ -76,7 +76,7 @@ describe("the state is lost, or old", () => {
     ids = await memberIdsOn("master-0");
   });
 
-  test("a whole master that nobody declares is refused, with the line to declare it by, and nothing is touched", async () => {
+  test("an intact master that is not declared is refused with the line to declare it, and nothing is touched", async () => {
     const fresh = await withoutState();
     const [host, balancer] = [await fingerprintOf("master-3"), await pools("lb-0")];
     const refused = await fresh.up();
@@ -96,10 +96,10 @@ describe("the state is lost, or old", () => {
     assert.deepEqual(await fingerprintOf("master-3"), host);
   });
 
-  test("killed right after the etcd removal, and the state is deleted: preview says what is half done, and where the host is", async () => {
+  test("after a kill right after the etcd removal and the loss of the state, the preview shows what is half done and where", async () => {
     rmSync(state, { recursive: true });
     cpSync(lastWeek, state, { recursive: true });
-    // the second `create` wrote the configuration without the fourth line: the state still lists it
+    // The second `create` wrote the configuration without the fourth master, but the state still lists it.
     await makeLeader("master-3");
     const killed = await stack.killedBy("EtcdMembership:remove-member:after:kill-engine");
     assert.match(killed.output, /etcdctl move-leader/);
@@ -157,7 +157,7 @@ describe("the state is lost, or old", () => {
     assert.equal(host.output, "disabled\ninactive\n");
   });
 
-  test("last week's state, which lists four: up takes a backup, changes nothing else, and has nothing to do afterwards", async () => {
+  test("with last week's state of four masters, up takes a backup, changes nothing else, and then has nothing to do", async () => {
     rmSync(state, { recursive: true });
     cpSync(lastWeek, state, { recursive: true });
     const texts = () =>

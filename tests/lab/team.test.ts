@@ -1,6 +1,6 @@
 /**
- * A team: the state in an S3-compatible store, the project in git, and the pipeline of the manual, each job in a clone
- * of its own. While it retires a master, a colleague who wants to change something too is told who works.
+ * Tests a team setup: the state in an S3-compatible store, the project in git, and the manual's pipeline with each job
+ * in its own clone. While the pipeline retires a master, a colleague's run reports who holds the lock.
  */
 import assert from "node:assert/strict";
 import { appendFileSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -27,14 +27,14 @@ const origin = join(installationFolder, "origin.git");
 let store: Store | undefined;
 let env: CommandEnvironment;
 
-/** The pipeline as the manual has it. */
+/** The pipeline definition from the manual. */
 const pipeline = parse(
   /```yaml\n(default:.*?)```/s.exec(readFileSync(join(checkoutRoot, "docs/team.md"), "utf8"))?.[1] ??
     assert.fail("no pipeline"),
 ) as Record<"default" | "preview" | "up", { before_script?: string[]; script?: string[] }>;
 
 let jobs = 0;
-/** A job as a runner does it: the commit in a new clone, no branch, its lines one after the other. */
+/** Runs a job as a CI runner does: in a new clone with a detached HEAD, one script line after the other. */
 async function job(name: "preview" | "up", branch: string): Promise<ProcessResult> {
   const where = join(installationFolder, `job-${++jobs}`);
   await runWithEnvironment(installationFolder, env, "git", "clone", "-q", origin, where);
@@ -43,7 +43,7 @@ async function job(name: "preview" | "up", branch: string): Promise<ProcessResul
   return tryCommand(where, { ...env, CI_DEFAULT_BRANCH: "main" }, "bash", "-ec", lines.join("\n"));
 }
 
-/** A colleague's clone, and git in it. */
+/** Creates a colleague's clone, and returns a function that runs git in it. */
 async function clone(name: string): Promise<(...words: readonly string[]) => Promise<string>> {
   await runWithEnvironment(installationFolder, env, "git", "clone", "-q", origin, join(installationFolder, name));
   return (...words) => runWithEnvironment(join(installationFolder, name), env, "git", ...words);

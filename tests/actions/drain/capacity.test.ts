@@ -1,4 +1,4 @@
-/** Is there room for the pods that move? The templates themselves run against the lab's API. */
+/** Tests whether evicted pods fit on the remaining hosts. The lab's tests run the query templates on a real API. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
@@ -34,8 +34,8 @@ function whyPending(pods: readonly CapacityPod[], staying: readonly CapacityNode
   return pending.map(({ why }) => why);
 }
 
-describe("the answer about room", () => {
-  it("has amounts as Kubernetes writes them", () => {
+describe("the output of the capacity probe", () => {
+  it("is parsed with Kubernetes' notation for quantities", () => {
     const amounts = {
       "250m": 0.25,
       "2": 2,
@@ -51,7 +51,7 @@ describe("the answer about room", () => {
     for (const [text, amount] of Object.entries(amounts)) assert.equal(quantityOf(text), amount, text);
   });
 
-  it("has what a pod wants: the sum of its containers, or its largest init container", () => {
+  it("gives a pod's requests as the sum of its containers, or its largest init container", () => {
     const row =
       "row&namespace=demo&name=a&ending=&label=x%2Fy+&owner=Job+j&node=n&tolerate=+Exists++&ask=1+1Mi&ask=+1Mi&first=2+1Ki&port=80+&near=0+a+In+b+c&near=1+d+Exists&apart=0+host+app+In+a&is=Ready+True+";
     const facts = parseCapacityFacts(probed({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
@@ -66,7 +66,7 @@ describe("the answer about room", () => {
     });
   });
 
-  it("of 25,000 pods is parsed in a heap of 128 MiB", () => {
+  it("is parsed for 25,000 pods within a heap of 128 MiB", () => {
     const row = (n: number): string =>
       `row&namespace=production&name=app-${n}&ending=${["app", "deployment", "deploymentconfig", "template"].map((key) => `&label=${key}+application-${n}`).join("")}` +
       `&owner=ReplicationController+app-${n}&mirror=&config=app&node=node-7&select=compute+true&tolerate=pressure+Exists++NoSchedule` +
@@ -80,7 +80,7 @@ describe("the answer about room", () => {
     assert.equal(spawnSync(process.execPath, words, { input, encoding: "utf8" }).stdout, "25000\n");
   });
 
-  it("is none when it failed or was cut off", () => {
+  it("is unknown if the probe failed or its output was truncated", () => {
     assert.deepEqual(parseCapacityFacts(probed({ pods: ["row&name=a\n", 0] })), {
       unknown: "pods: the answer was cut off",
     });
@@ -120,19 +120,19 @@ describe("a pod that would stay Pending", () => {
     [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "none of its hosts has 7.5 GiB free"],
     [{ asks: { cpu: 9, memory: 0 }, owner: "DaemonSet" }, {}, undefined],
   ];
-  it("is told with the rule that its last hosts fail", () => {
+  it("is reported with the rule that excluded its last candidate hosts", () => {
     for (const [pod, node, why] of cases) {
       const pods = [roomPod("web", "node-1", pod), roomPod("web", "node-2", { hostPorts: ["53/TCP"] })];
       assert.deepEqual(whyPending(pods, [roomNode("node-2", node)]), why === undefined ? [] : [why]);
     }
   });
 
-  it("may be one that fits alone, and not behind the others", () => {
+  it("may be a pod that fits on its own, but not after the other pods are placed", () => {
     const pods = ["a", "b", "c"].map((name) => roomPod(name, "node-1", { asks: { cpu: 0, memory: 5 * gibibyte } }));
     assert.deepEqual(whyPending(pods, [roomNode("node-2"), roomNode("node-3")]), ["none of its hosts has 5 GiB free"]);
   });
 
-  it("is found among 20,000 pods, of which 4,000 move, in a moment", () => {
+  it("is found quickly among 20,000 pods, of which 4,000 are evicted", () => {
     const nodes = Array.from({ length: 200 }, (_, n) => roomNode(`node-${n}`));
     const asks = { cpu: 0.035, memory: 2 ** 20 };
     const pods = nodes.flatMap(({ name }) => Array.from({ length: 100 }, (_, n) => roomPod(`app${n}`, name, { asks })));
@@ -191,17 +191,17 @@ describe("routers and the registry", () => {
     );
   const routers = [routerPod("infra-0"), routerPod("infra-1")];
 
-  it("are scaled to the hosts that are left, before the drain as after it", () => {
+  it("are scaled down to the number of remaining hosts, with the same result before and after the drain", () => {
     const drained = [routerPod("infra-0"), routerPod("infra-1", { ending: true }), routerPod("")];
     for (const pods of [routers, drained]) assert.deepEqual(counts(pods), ["default/deploymentconfig/router 2 1"]);
   });
 
-  it("are not scaled where a host is free, or the node never could have one", () => {
+  it("are not scaled if a host is free, or if they could never run on the leaving node", () => {
     assert.deepEqual(counts(routers, "infra-1", [...nodes, roomNode("infra-2")]), []);
     assert.deepEqual(counts([...routers, routerPod("")], "node-1"), []);
   });
 
-  it("are the only ones that are scaled", () => {
+  it("are the only workloads that are scaled", () => {
     const registry = { labels: new Map([["docker-registry", "default"]]), config: "docker-registry" };
     const of = (more: Partial<CapacityPod>): string[] => counts(routers.map((pod) => ({ ...pod, ...more })));
     assert.deepEqual(of(registry), ["default/deploymentconfig/docker-registry 2 1"]);
@@ -211,7 +211,7 @@ describe("routers and the registry", () => {
     ]);
   });
 
-  it("of a master are reported as Pending, and nothing is scaled", () => {
+  it("are reported as Pending, and not scaled, if they run on a master", () => {
     const pods = [routerPod("infra-0"), routerPod(master(3))];
     const world = {
       ...healthyWorld(4),

@@ -1,4 +1,4 @@
-/** Removals as they are carried out, on an etcd of 3.2 and of 3.4 that is played. */
+/** Tests the removal of members on a fake etcd 3.2 and 3.4. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
@@ -18,10 +18,10 @@ const purging = (change: Change): Change => ({
   ...change,
   settings: { ...change.settings, etcd: { hosts: {}, purge: true } },
 });
-/** How often somebody was told that. */
+/** Counts how often this command was sent to any host. */
 const times = (etcd: PlayedEtcd, what: string) => etcd.told.filter((message) => message.endsWith(`: ${what}`)).length;
 
-/** Everything that was wanted is so. */
+/** Asserts that the leaving members were removed completely. */
 function assertRemoved(etcd: PlayedEtcd, count: number, leaving: readonly number[]): void {
   assert.deepEqual(etcd.members, left(count, leaving));
   assert.ok(etcd.leader !== undefined && etcd.members.includes(etcd.leader));
@@ -38,14 +38,14 @@ for (const version of versions)
     const played = (count: number, leaving: readonly number[], leader = 0) =>
       new PlayedEtcd(version, count, removalPlanOf(count, leaving).change, leader);
 
-    it("a follower leaves: one removal, then its pod", async () => {
+    it("removes a follower once, and then stops its pod", async () => {
       const etcd = played(4, [3]);
       await finishesInNoTime(() => etcd.up());
       assert.deepEqual(etcd.told, [`${master(0)}: ${removalTask(3)}`, `${master(3)}: ${off}`]);
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("the leader leaves: it leads no more before it is removed", async () => {
+    it("takes the leadership from a leaving leader before removing it", async () => {
       const etcd = played(4, [3], 3);
       let ledAt: number | undefined;
       etcd.before = (what) => {
@@ -62,7 +62,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("a killed run has stopped the leader, whose port is closed and who leads on: it is removed when another one leads", async () => {
+    it("waits for a new leader before removing a leader that an interrupted run has already stopped", async () => {
       for (const [handsOverAfter, least] of [
         [10_000, 10],
         [Infinity, 40],
@@ -85,7 +85,7 @@ for (const version of versions)
       }
     });
 
-    it("a later etcdctl asks an etcd without `move-leader`: the leader's pod is stopped instead", async () => {
+    it("stops the leader's pod if a newer etcdctl finds that etcd lacks `move-leader`", async () => {
       const etcd = played(4, [3], 3);
       const file = new URL("../../fixtures/etcdctl/v3.4-move-leader-of-3.2.txt", import.meta.url);
       const stdout = readFileSync(file, "utf8");
@@ -103,7 +103,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("the answer is lost before it took effect: read back, judged again, asked again", async () => {
+    it("checks again and retries if the response is lost before the removal took effect", async () => {
       const etcd = played(4, [3]);
       etcd.before = (what) =>
         what === removalTask(3) && times(etcd, removalTask(3)) === 1 ? etcd.lost(what) : undefined;
@@ -113,7 +113,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("the answer is lost after it took effect: read back, and nothing is repeated", async () => {
+    it("repeats nothing if the response is lost after the removal took effect", async () => {
       const etcd = played(4, [3]);
       etcd.after = (what) => (what === removalTask(3) ? etcd.lost(what) : undefined);
       await finishesInNoTime(() => etcd.up());
@@ -121,7 +121,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("lost with the survivor that was asked: another one lists the members; that all are well again is still waited for", async () => {
+    it("lists the members through another host if the queried one is lost, and still waits until all are healthy", async () => {
       for (const away of [20_000, Infinity]) {
         const etcd = played(4, [3]);
         etcd.after = (what) => {
@@ -143,7 +143,7 @@ for (const version of versions)
       }
     });
 
-    it("well once is not enough: a survivor that is ill a second after the removal is waited for before anything else", async () => {
+    it("waits for a remaining member that becomes unhealthy a second after the removal", async () => {
       const etcd = played(4, [3]);
       const host = etcd.hosts[1] ?? assert.fail();
       let endedAt = 0;
@@ -159,7 +159,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("removed by somebody else in the meantime: success, and nobody is asked to remove it", async () => {
+    it("succeeds without a command if someone else has removed the member in the meantime", async () => {
       const etcd = played(4, [3]);
       const steps = etcd.plan();
       etcd.remove(3);
@@ -168,7 +168,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("`unhealthy cluster` for some seconds after a restart: tried again, with growing pauses", async () => {
+    it("retries with growing pauses while etcd reports `unhealthy cluster` after a restart", async () => {
       const etcd = played(4, [3]);
       const begun = Date.now();
       const at: number[] = [];
@@ -187,7 +187,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("`unhealthy cluster` for ever: told after a minute and a half, with what etcd said", async () => {
+    it("fails with etcd's message if `unhealthy cluster` lasts for 90 s", async () => {
       const etcd = played(4, [3]);
       const begun = Date.now();
       etcd.before = (what) =>
@@ -201,7 +201,7 @@ for (const version of versions)
       assert.deepEqual(etcd.removed, []);
     });
 
-    it("an answer that will not change is told at once", async () => {
+    it("fails at once on a permanent error", async () => {
       const etcd = played(4, [3]);
       etcd.before = (what) =>
         what === removalTask(3) ? { code: 1, stdout: "Error: etcdserver: permission denied\x1b[2J\n" } : undefined;
@@ -214,7 +214,7 @@ for (const version of versions)
       assert.equal(times(etcd, removalTask(3)), 1);
     });
 
-    it("a survivor that is ill for some seconds is waited for", async () => {
+    it("waits for a remaining member that is unhealthy for a few seconds", async () => {
       const etcd = played(4, [3]);
       const steps = etcd.plan();
       const host = etcd.hosts[1] ?? assert.fail();
@@ -225,7 +225,7 @@ for (const version of versions)
       assertRemoved(etcd, 4, [3]);
     });
 
-    it("an alarm does not pass: refused at once, nothing told", async () => {
+    it("refuses at once, and sends no command, if etcd has an alarm", async () => {
       const etcd = played(4, [3]);
       const steps = etcd.plan();
       (etcd.hosts[1] ?? assert.fail()).alarm = "NOSPACE";
@@ -241,8 +241,8 @@ for (const version of versions)
       assert.deepEqual(etcd.told, []);
     });
 
-    describe("5→3", () => {
-      it("one after the other: a removed member's etcd is off before the next is removed", async () => {
+    describe("going from five members to three", () => {
+      it("stops a removed member's etcd before removing the next member", async () => {
         const etcd = played(5, [3, 4]);
         await finishesInNoTime(() => etcd.up());
         assert.deepEqual(etcd.told, [
@@ -254,7 +254,7 @@ for (const version of versions)
         assertRemoved(etcd, 5, [3, 4]);
       });
 
-      it("a survivor falls ill between the two: the first stays done, the second is refused; repaired, the next run ends it", async () => {
+      it("refuses the second removal if a remaining member becomes unhealthy, and finishes it after the repair", async () => {
         const etcd = played(5, [3, 4]);
         const host = etcd.hosts[2] ?? assert.fail();
         etcd.after = (what) => {
@@ -279,7 +279,7 @@ for (const version of versions)
         assertRemoved(etcd, 5, [3, 4]);
       });
 
-      it("one that leaves too dies in the meantime: it has to go first, which the next run plans", async () => {
+      it("requires a leaving member that has died in the meantime to go first, as the next run plans", async () => {
         const etcd = played(5, [3, 4]);
         const steps = etcd.plan();
         (etcd.hosts[4] ?? assert.fail()).ill = "failed to commit proposal: context deadline exceeded";
@@ -293,7 +293,7 @@ for (const version of versions)
         assertRemoved(etcd, 5, [3, 4]);
       });
 
-      it("an election makes one the leader that leaves next: it hands over first", async () => {
+      it("transfers leadership first if the next leaving member has just been elected", async () => {
         const etcd = played(5, [3, 4], 4);
         const ledAt: Record<string, number | undefined> = {};
         etcd.before = (what) => {
@@ -309,13 +309,13 @@ for (const version of versions)
       });
     });
 
-    describe("killed at any command, before or after it took effect: the next run ends in the same state, by one removal each", () => {
+    describe("reaches the same state, with one removal per member, after a kill before or after any command", () => {
       for (const [count, leaving, leader] of [
         [4, [3], 0],
         [4, [3], 3],
         [5, [3, 4], 4],
       ] as const)
-        it(`${count}→${count - leaving.length}, ${master(leader)} leads`, async () => {
+        it(`from ${count} members to ${count - leaving.length}, with ${master(leader)} as the leader`, async () => {
           const change = purging(removalPlanOf(count, leaving).change);
           const whole = new PlayedEtcd(version, count, change, leader);
           await finishesInNoTime(() => whole.up());
@@ -330,7 +330,7 @@ for (const version of versions)
               await failureInNoTime(() => etcd.up());
               etcd.dead = false;
               etcd[when] = () => undefined;
-              // what the host was told by the killed run goes on
+              // Commands that the killed run had already sent continue on the host.
               mock.timers.tick(10_000);
               await finishesInNoTime(() => etcd.up());
               assertRemoved(etcd, count, leaving);
@@ -340,7 +340,7 @@ for (const version of versions)
         });
     });
 
-    it("an unstarted member, and a host that is gone: removed without a word to the host", async () => {
+    it("removes an unstarted member and the member of a dead host without contacting the host", async () => {
       for (const away of [true, false]) {
         const { change } = removalPlanOf(5, [3, 4], [`host-gone:${master(4)}`]);
         const etcd = new PlayedEtcd(version, 5, change);
@@ -357,7 +357,7 @@ for (const version of versions)
       }
     });
 
-    it("data is set aside when that is configured, and never while a survivor still lists the member", async () => {
+    it("sets the data aside if that is configured, but never while a remaining host still lists the member", async () => {
       const change = purging(removalPlanOf(4, [3]).change);
       const etcd = new PlayedEtcd(version, 4, change);
       const step = etcd.plan().find((step) => step.do === "set-aside-data") ?? assert.fail();
@@ -372,8 +372,8 @@ for (const version of versions)
     });
   });
 
-describe("where etcd 3.2 leads and too few others are left, it is not stopped first", () => {
-  it("2→1: the removal itself ends its leadership, as the plan says", async () => {
+describe("does not stop an etcd 3.2 leader first if too few other members would remain", () => {
+  it("going from two members to one, the removal itself ends the leadership, as the plan says", async () => {
     const { change } = removalPlanOf(2, [1], ["below-three-masters"]);
     const etcd = new PlayedEtcd("3.2.32", 2, change, 1);
     assert.match(etcd.plan()[0]?.title ?? "", /^remove etcd member .*, which ends its leadership; judged anew/);
@@ -384,7 +384,7 @@ describe("where etcd 3.2 leads and too few others are left, it is not stopped fi
     );
     assertRemoved(etcd, 2, [1]);
   });
-  it("a survivor that falls ill before the stop: the leader stays on, and is not removed", async () => {
+  it("neither stops nor removes the leader if a remaining member becomes unhealthy before the stop", async () => {
     const etcd = new PlayedEtcd("3.2.32", 4, removalPlanOf(4, [3]).change, 3);
     const steps = etcd.plan();
     assert.equal(steps[0]?.do, "stop-leader");
@@ -397,7 +397,7 @@ describe("where etcd 3.2 leads and too few others are left, it is not stopped fi
     );
     assert.deepEqual(etcd.told, []);
   });
-  it("2→1 is not stopped, whoever asks for it", async () => {
+  it("never stops the leader of two members, even if a step requests it", async () => {
     const etcd = new PlayedEtcd("3.2.32", 2, removalPlanOf(2, [1], ["below-three-masters"]).change, 1);
     const stop: Step = { do: "stop-leader", host: master(1), member: memberIdOf(1), title: "stop" };
     assert.match(

@@ -1,6 +1,6 @@
 /**
- * The survey on real etcds, each a cluster of its own: the same writes make the same data. etcdctl is led to them by a
- * program of its name.
+ * Tests the survey on real etcd processes. Each is a separate cluster, so equal writes produce equal data. A wrapper
+ * named etcdctl redirects the queries to them.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -42,7 +42,7 @@ const calls = join(folder, "calls");
 const etcds: Etcd[] = [];
 const asked: Record<string, MemberAddress> = {};
 
-/** Runs scripts here with our etcdctl first on the PATH. */
+/** Runs scripts locally, with the etcdctl wrapper first on the PATH. */
 const host = {
   name: "master-0",
   address: "10.0.0.10",
@@ -55,7 +55,7 @@ const everywhere = (...pairs: [string, string][]) => etcds.forEach((_, n) => put
 const looksWritten = () => Number(spawnSync("grep", ["-c", "endpoint status", calls], { encoding: "utf8" }).stdout);
 const groups = (survey: MemberSurvey) => differingData(survey).map(({ names }) => names);
 
-/** Leads `https://10.0.0.1<n>:2379` to the n-th etcd; `10.0.0.19` to nowhere. @param more shell before that */
+/** Redirects `https://10.0.0.1<n>:2379` to the n-th etcd, and `10.0.0.19` to none. Runs the script `more` first. */
 function lead(more = ""): void {
   mkdirSync(join(folder, "bin"), { recursive: true });
   const places = etcds.map(
@@ -80,7 +80,7 @@ exec /usr/bin/etcdctl "$@"
   writeFileSync(calls, "");
 }
 
-describe("a round to real etcds", { skip }, () => {
+describe("a survey of real etcd processes", { skip }, () => {
   before(async () => {
     for (let n = 0; n < 3; n += 1) {
       const etcd = await startEtcd();
@@ -95,7 +95,7 @@ describe("a round to real etcds", { skip }, () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("the same data: one look, one revision, every hash", async () => {
+  it("needs one attempt for equal data, and returns one revision and every hash", async () => {
     lead();
     const survey = await look();
     assert.deepEqual([survey.through, survey.looks, survey.revision], ["master-0", 1, "4"]);
@@ -108,7 +108,7 @@ describe("a round to real etcds", { skip }, () => {
     assert.equal(looksWritten(), 3);
   });
 
-  it("a member that is written ahead of the others is compared at the revision all have", async () => {
+  it("compares a member that is ahead of the others at the revision that all have", async () => {
     lead();
     putKeys(1, ["only", "there"]);
     const survey = await look();
@@ -117,7 +117,7 @@ describe("a round to real etcds", { skip }, () => {
     putKeys(2, ["only", "there"]);
   });
 
-  it("a dead one is told by itself, and spoils nothing", async () => {
+  it("reports a dead member separately, without affecting the other results", async () => {
     lead();
     const survey = await look({ ...asked, "master-9": { id: "abc", url: "https://10.0.0.19:2379" } });
     const { "master-9": dead, ...others } = survey.members;
@@ -130,17 +130,17 @@ describe("a round to real etcds", { skip }, () => {
     assert.deepEqual([survey.looks, groups(survey)], [1, []]);
   });
 
-  it("another member than the one that is listed answers", async () => {
+  it("detects that a different member responds than the listed one", async () => {
     lead();
     const survey = await look({ "master-0": { id: "1", url: "https://10.0.0.10:2379" } });
     assert.deepEqual([survey.revision, survey.members["master-0"]?.status], ["", undefined]);
     assert.match(survey.members["master-0"]?.seen ?? "", /^member [0-9a-f]+ answers there, and not 1$/);
   });
 
-  it("a compaction that one has not made yet: another look, and they agree", async () => {
+  it("tries again if one member has not compacted yet, and then finds equal data", async () => {
     etcds[0]?.ctl(3, "compact", "3");
     etcds[1]?.ctl(3, "compact", "3");
-    // the third compacts once it has been looked at, before the next look
+    // The third member compacts between the first attempt and the second.
     lead(
       `case "$url $*" in *12:2379*hashkv*) if [ -e ${folder}/looked ]; then (cd ${etcds[2]?.folder}; /usr/bin/etcdctl --endpoints unix://c:0 compact 3) >/dev/null 2>&1; fi; :>${folder}/looked ;; esac`,
     );
@@ -149,7 +149,7 @@ describe("a round to real etcds", { skip }, () => {
     assert.deepEqual([isSettled(survey), compactionsOf(survey.members), groups(survey)], [true, ["3"], []]);
   });
 
-  it("a compaction that one never makes: three looks, nothing is compared with it", async () => {
+  it("makes three attempts if one member never compacts, and does not compare its data", async () => {
     etcds[0]?.ctl(3, "compact", "4");
     lead();
     const survey = await look();
@@ -159,8 +159,8 @@ describe("a round to real etcds", { skip }, () => {
     etcds[2]?.ctl(3, "compact", "4");
   });
 
-  it("etcdctl of 3.2: no hash, told as such, at one look", async () => {
-    // as 3.2.32 says it: its help, and the flag that it does not know
+  it("reports after one attempt that etcdctl 3.2 has no hashes", async () => {
+    // This imitates 3.2.32, which prints its help and reports the unknown flag.
     lead(
       `case "$*" in *hashkv*) printf 'Error: unknown flag: --rev\\n\\nUsage:\\n  etcdctl endpoint [command]\\n' >&2; exit 1 ;; esac`,
     );
@@ -172,7 +172,7 @@ describe("a round to real etcds", { skip }, () => {
     assert.deepEqual([groups(survey), isSettled(survey)], [[], true]);
   });
 
-  it("an answer that is not understood is no answer", async () => {
+  it("treats a response that cannot be parsed as no response", async () => {
     lead(`case "$url $*" in *11:2379*status*) echo '[{"Endpoint":"x","Status":{}}]'; exit 0 ;; esac`);
     const survey = await look();
     assert.equal(survey.members["master-1"]?.status, undefined);
@@ -180,7 +180,7 @@ describe("a round to real etcds", { skip }, () => {
     assert.equal(survey.members["master-0"]?.seen, "");
   });
 
-  it("different data, and only then three looks", async () => {
+  it("reports different data only after three attempts", async () => {
     putKeys(0, ["c", "yes"]);
     putKeys(1, ["c", "no"]);
     putKeys(2, ["c", "yes"]);
@@ -193,20 +193,20 @@ describe("a round to real etcds", { skip }, () => {
     assert.equal(looksWritten(), 9);
   });
 
-  it("two that are far behind: three looks, and the revision of each is told", async () => {
+  it("makes three attempts if two members are far behind, and reports each member's revision", async () => {
     lead(
       `case "$url $*" in *12:2379*status*) cd ${etcds[2]?.folder}; /usr/bin/etcdctl "$@" --endpoints unix://c:0 | sed 's/"revision":[0-9]*/"revision":5000/'; exit 0 ;; esac`,
     );
     const survey = await look();
     assert.equal(survey.looks, 3);
     assert.equal(revisionOf(survey.members["master-2"]?.status), "5000");
-    // hashed at a revision that the newest alone has: it is the two others that are behind
+    // The hash is taken at a revision that only the newest member has, so the other two are the ones behind.
     assert.equal(survey.revision, "5000");
     assert.match(survey.members["master-0"]?.seen ?? "", /future revision/);
   });
 });
 
-describe("the part of the world", () => {
+describe("collecting the survey for the World", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const say =
     (hash: number, without?: string): ((script: string) => string) =>
@@ -227,7 +227,7 @@ describe("the part of the world", () => {
           ),
         ),
       );
-  /** Hosts that answer so; what is asked is written down. */
+  /** Returns a session whose hosts give these responses, and that records which hosts are queried. */
   const sessionOf = (answers: Record<string, (script: string) => string>) => {
     const scripts: string[] = [];
     const ask = (name: string) => (script: string) => {
@@ -252,26 +252,26 @@ describe("the part of the world", () => {
     return { survey, scripts };
   };
   const whole = say(5);
-  /** Without the part of the member that is asked second or later: `master-0` is. */
+  /** This response lacks the status of master-0. */
   const partly = say(5, "status:1");
 
-  it("through the first master that stays and answers", async () => {
+  it("queries through the first remaining master that responds", async () => {
     const { survey, scripts } = await through({ [first]: whole, [second]: whole });
     assert.ok(isSurvey(survey));
     assert.deepEqual([survey.through, survey.looks, Object.keys(survey.members).length], [first, 1, 4]);
     assert.deepEqual(scripts, [first, first]);
   });
-  it("not through one whose member is not healthy", async () => {
+  it("skips a master whose member is unhealthy", async () => {
     const { survey } = await through({ [first]: whole, [second]: whole }, withEtcd(world, { healthy: false }, first));
     assert.equal(isSurvey(survey) && survey.through, second);
   });
-  it("through a second one, where the first cannot be asked or does not reach all that stay", async () => {
+  it("tries a second master if the first fails or cannot reach all remaining members", async () => {
     for (const answers of [{ [second]: whole }, { [first]: partly, [second]: whole }]) {
       const { survey } = await through(answers);
       assert.equal(isSurvey(survey) && survey.through, second);
     }
   });
-  it("what the first could reach, where the second cannot be asked", async () => {
+  it("keeps the first master's partial result if the second cannot be queried", async () => {
     const { survey } = await through({ [first]: partly });
     assert.ok(isSurvey(survey));
     assert.deepEqual(
@@ -279,14 +279,14 @@ describe("the part of the world", () => {
       [first, undefined, "no answer"],
     );
   });
-  it("a leaving member that is dead asks for no second one", async () => {
+  it("does not try a second master because of a dead leaving member", async () => {
     const { scripts } = await through({
       [first]: (script) => whole(script).replace(/^status:0 .*$/m, ""),
       [second]: whole,
     });
     assert.deepEqual(scripts, [first, first]);
   });
-  it("nobody can be asked: why", async () => {
+  it("gives the reason if no master can be queried", async () => {
     const { survey } = await through({});
     assert.deepEqual(survey, { unknown: `${second} does not answer` });
   });
@@ -296,7 +296,7 @@ describe("the part of the world", () => {
     ["nobody could say who is a member", withEtcd(world, { healthy: false }), change],
   ];
   for (const [what, state, of] of idle)
-    it(`${what}: nobody is asked`, async () => {
+    it(`queries no host if ${what}`, async () => {
       const { survey, scripts } = await through({ [first]: whole }, state, of);
       assert.deepEqual([survey, scripts], [undefined, []]);
     });

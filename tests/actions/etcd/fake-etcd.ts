@@ -1,6 +1,6 @@
 /**
- * A cluster of etcd that is played, of 3.2 or 3.4: its members, who leads, and every command that changes something.
- * What it prints is what these etcds print, and goes through our own readers. The lab has real ones.
+ * A fake etcd 3.2 or 3.4 cluster that tracks its members, its leader and every command that changes something. Its
+ * output has the real format, and goes through our own parsers. The lab tests use real etcd.
  */
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { masterFacts } from "../../../providers/cluster/master/facts.ts";
@@ -31,15 +31,15 @@ interface EtcdctlAnswer {
 const answer = (stdout: string, code = 0): EtcdctlAnswer => ({ code, stdout });
 const wrong = (text: string): EtcdctlAnswer => answer(`Error: ${text}\n`, 1);
 
-/** What etcdctl of 3.2 says to a subcommand of later ones. */
+/** The response of etcdctl 3.2 to a subcommand of a later version. */
 const unknown = (command: string): EtcdctlAnswer =>
   wrong(`unknown command "${command}" for "etcdctl"\nRun 'etcdctl --help' for usage.`);
 
 interface PlayedMember {
-  /** The manifest is among the static pods, and so etcd runs, unless it was removed. */
+  /** Whether the manifest is in the static pods folder. If so, etcd runs, unless the member was removed. */
   pod: boolean;
   data: boolean;
-  /** Why its member does not commit; empty: it does. */
+  /** The reason why the member is unhealthy, or "" if it is healthy. */
   ill: string;
   reachable: boolean;
   started: boolean;
@@ -48,23 +48,23 @@ interface PlayedMember {
 
 export class PlayedEtcd {
   readonly hosts: PlayedMember[];
-  /** Numbers of the masters that are members. */
+  /** The numbers of the masters that are members. */
   members: number[];
-  /** Undefined while there is none. */
+  /** Undefined while there is no leader. */
   leader: number | undefined;
   readonly version: string;
   readonly change: Change;
   readonly told: string[] = [];
   readonly said: string[] = [];
-  /** Seconds an election takes. */
+  /** The duration of an election, in seconds. */
   election = 2;
-  /** pulumi was killed. */
+  /** True once pulumi has been killed. */
   dead = false;
-  /** Before a command takes effect: what is answered in its place. */
+  /** A hook that runs before a command takes effect. If it returns a response or an error, the command is skipped. */
   before: (what: string) => EtcdctlAnswer | Error | undefined = () => undefined;
-  /** After it took effect. */
+  /** A hook that runs after a command took effect, and may return an error to throw. */
   after: (what: string) => Error | undefined = () => undefined;
-  /** Ids that were removed by commands told here. */
+  /** The ids of the members that were removed by `member remove` commands. */
   readonly removed: string[] = [];
 
   constructor(version: string, count: number, change: Change, leader = 0) {
@@ -90,13 +90,13 @@ export class PlayedEtcd {
   #runs = (n: number): boolean => this.#host(n).pod && this.members.includes(n) && this.#host(n).started;
   #votes = (n: number): boolean => this.#runs(n) && this.#host(n).ill === "";
 
-  /** Who leads when the leader is away. */
+  /** Starts an election if the current leader can no longer vote. */
   elect(): void {
     if (this.leader !== undefined && this.#votes(this.leader)) return;
     this.leader = undefined;
     setTimeout(() => (this.leader ??= this.members.find(this.#votes)), this.election * 1000);
   }
-  /** A member goes by a command of anybody. */
+  /** Removes a member, whether our program or someone else requested it. */
   remove(n: number): void {
     this.members = this.members.filter((index) => index !== n);
     this.elect();
@@ -205,7 +205,7 @@ export class PlayedEtcd {
     throw new Error(`nobody plays "${what}"`);
   }
 
-  /** The link broke before an answer came. */
+  /** Returns the error for a connection that broke before the response arrived. */
   lost = (what: string): RemoteError =>
     new RemoteError({ host: master(0), what, outcome: "unknown", seen: "the connection was lost (ECONNRESET)" });
 
@@ -233,10 +233,10 @@ export class PlayedEtcd {
     };
   }
 
-  /** The steps that are left, without the edits of files on staying hosts. */
+  /** Returns the remaining steps, without the edits of files on the remaining hosts. */
   plan = (): Step[] => planMembership(this.world, this.change).filter(({ do: does }) => does !== "edit");
 
-  /** As EtcdMembership does it. */
+  /** Applies the steps in the same way as EtcdMembership. */
   async up(steps = this.plan()): Promise<void> {
     for (const step of steps) await applyStep(this.context(), step);
   }

@@ -1,4 +1,4 @@
-/** What speaks against a removal besides the arithmetic, and every reason not to remove a member now. */
+/** Tests the etcd health checks other than quorum, and the full list of reasons not to remove a member. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { etcdHealth, etcdRefusals } from "../../../providers/actions/etcd/health.ts";
@@ -27,12 +27,12 @@ const ailing = (n: number) => withEtcd(world, { healthy: false, detail: "refused
 interface Said {
   readonly revision?: string;
   readonly version?: string;
-  /** `none`: its etcd has none. */
+  /** The value `none` means that the member's etcd cannot hash its data. */
   readonly hash?: string | undefined;
   readonly compacted?: string;
   readonly dead?: string;
 }
-/** What the n-th member said. */
+/** Returns the survey result of the n-th member. */
 function surveyedMember(
   n: number,
   { revision = "900", version = "3.2.32", hash = "77", compacted = "3", dead = "", ...more }: Said,
@@ -51,7 +51,7 @@ function surveyedMember(
   };
 }
 const failedHash = (n: number, seen: string): SurveyedMember => ({ ...surveyedMember(n, {}), hash: undefined, seen });
-/** The healthy world with a round in which all say the same but these. */
+/** Returns the healthy World with a survey in which all members agree, except for those in `over`. */
 const withSurvey = (over: Record<number, SurveyedMember> = {}, state: World = world): World => {
   const members = Object.fromEntries([0, 1, 2, 3].map((n) => [master(n), over[n] ?? surveyedMember(n, {})]));
   const survey: MemberSurvey = { through: master(0), looks: 3, revision: "900", members };
@@ -65,7 +65,7 @@ const withCertificateEnd = (seconds: number, file: string, n: number, state: Wor
   }));
 const day = 86_400;
 
-/** Each of a list matches its sentence, and there are no others. */
+/** Asserts that each message matches its pattern, and that there are no other messages. */
 function assertSentences(found: readonly string[] = [], sentences: readonly RegExp[]): void {
   assert.equal(found.length, sentences.length, `\n${found.join("\n")}`);
   for (const [n, sentence] of sentences.entries()) assert.match(found[n] ?? "", sentence);
@@ -221,7 +221,7 @@ describe("etcd's health", () => {
       assertSentences(found.refusals, refusals);
       assertSentences(found.passing, passing);
       assertSentences(found.notes, notes);
-      // every reason of it is one not to remove a member now, and Preflight tells each once
+      // Each of these is also a reason not to remove a member now, and Preflight reports each once.
       assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), [...refusals, ...passing]);
       const judged = judge(state, change, mastersOf(4));
       for (const message of [...(found.refusals ?? []), ...(found.passing ?? []), ...(found.notes ?? [])])
@@ -244,7 +244,7 @@ describe("etcd's health", () => {
     ],
   ];
   for (const [what, state, of] of idle)
-    it(`${what}: nothing is refused, and the certificate is told`, () => {
+    it(`refuses nothing, but reports the certificate, if ${what}`, () => {
       const found = inTexts(etcdHealth(state, of, undefined));
       assert.deepEqual([found.refusals ?? [], found.passing ?? []], [[], []]);
       assertSentences(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
@@ -295,7 +295,7 @@ describe("every reason not to remove a member now", () => {
   ];
   for (const [what, state, sentences] of reasons)
     it(what, () => assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), sentences));
-  it("a plan that is out of order by now", () => {
+  it("refuses a plan whose order is no longer safe", () => {
     const { world: five, change: two } = removalPlanOf(6, [4, 5], both);
     const state = withEtcd(five, { healthy: false }, master(5));
     const three = changeWithout(6, [3, 4, 5], both);

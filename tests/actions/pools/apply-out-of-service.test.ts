@@ -1,4 +1,4 @@
-/** What goes on at the same time while a master is taken out for a restart, on haproxies that are played. */
+/** Tests what runs concurrently while a master is taken out of service for a restart, on fake haproxies. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
@@ -11,7 +11,7 @@ import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { deferred } from "../../../providers/remote/ssh/deferred.ts";
 import { balancerParts, haproxyText, master, probed, removalPlanOf } from "../../support/world.ts";
 
-/** The first needs a reload, the second takes orders on its socket. */
+/** The first load balancer needs a reload, and the second accepts commands on its runtime socket. */
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const { change } = removalPlanOf(4, [3]);
 const configPath = "/etc/haproxy/haproxy.cfg";
@@ -20,7 +20,7 @@ const sessionsOfMaster = "draining 192.168.55.8:8443";
 class PlayedHaproxies {
   readonly files = new Map([lb0, lb1].map((name) => [name, haproxyText(4, name === lb1)]));
   readonly told: { name: string; what: string; script: string }[] = [];
-  /** Runs before a command is answered; it gives the exit status. */
+  /** A hook that runs before each command is answered, and returns its exit status. */
   answers: (name: string, what: string) => Promise<number> = () => Promise.resolve(0);
 
   takeOut(meanwhile?: () => Promise<void>): Promise<void> {
@@ -47,7 +47,7 @@ class PlayedHaproxies {
     });
     return { name, address: "192.168.55.5", ask: run, run, stream };
   }
-  /** Is the master back in both, as it was? */
+  /** Asserts that the master is back in both load balancers, as it was before. */
   assertPutBack(): void {
     assert.equal(this.files.get(lb0), haproxyText(4, false));
     const [last0, last1] = [lb0, lb1].map((balancer) => this.told.findLast(({ name }) => name === balancer));
@@ -56,7 +56,7 @@ class PlayedHaproxies {
   }
 }
 
-it("the sessions in both, the proof of the others and what is done meanwhile go on at the same time", async () => {
+it("drains both load balancers, verifies the other servers and runs the extra work concurrently", async () => {
   const haproxies = new PlayedHaproxies();
   const together = new Set([
     "meanwhile",
@@ -82,7 +82,7 @@ it("the sessions in both, the proof of the others and what is done meanwhile go 
   assert.notEqual(haproxies.files.get(lb0), haproxyText(4, false));
 });
 
-it("when what is done meanwhile fails, the master is put back into both", async () => {
+it("puts the master back into both load balancers if the extra work fails", async () => {
   const haproxies = new PlayedHaproxies();
   await assert.rejects(
     haproxies.takeOut(() => Promise.reject(new Error("nobody leads"))),
@@ -91,7 +91,7 @@ it("when what is done meanwhile fails, the master is put back into both", async 
   haproxies.assertPutBack();
 });
 
-it("so it is when the others are not proved UP after the reload", async () => {
+it("puts the master back if the other servers are not UP after the reload", async () => {
   const haproxies = new PlayedHaproxies();
   haproxies.answers = (name, what) => Promise.resolve(name === lb0 && what === "proving haproxy" ? 89 : 0);
   await assert.rejects(haproxies.takeOut(), /lb-0\.example\.com: the edit was taken back, and the old configuration/);

@@ -1,7 +1,7 @@
 /**
- * What is done at a load balancer, on a host that only writes down what it is told: the order of things and what is not
- * done at all. The host is a fake, because a pool that loses its servers between the plan and the step is a matter of
- * seconds; the lab's tests have the real haproxy.
+ * Tests the order of the commands sent to a load balancer, and which commands are not sent. The host is a fake that
+ * only records them, because these races between the plan and the step last only seconds. The lab tests use real
+ * haproxy.
  */
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
@@ -20,7 +20,7 @@ import { balancerParts, master, probed, removalPlanOf, withBalancer } from "../.
 const lb1 = "lb-1.example.com";
 const { world, change } = removalPlanOf(4, [3]);
 
-/** Answers every look with the statistics in `stats`, and everything else with success. */
+/** Responds to every probe with the statistics in `stats`, and to every other command with success. */
 class WritingBalancer {
   readonly done: string[] = [];
   stats = balancerParts(lb1, 4)["stats"];
@@ -36,7 +36,7 @@ class WritingBalancer {
       : "";
     return Promise.resolve({ code: 0, stdout, stderr: "", took: 1 });
   }
-  /** Whether a drain comes to its end, and what happens meanwhile. */
+  /** Whether a drain completes. */
   drains = false;
   meanwhile: () => void = () => undefined;
   stream(_script: string, { what }: { what: string }) {
@@ -50,7 +50,7 @@ class WritingBalancer {
       done: Promise.resolve({ code: 0, stderr: "" }),
     });
   }
-  /** Connections that are lost before a drain has answered. */
+  /** The number of connections to lose before a drain responds. */
   lost = 0;
   dead = false;
   permit(): Promise<void> {
@@ -67,7 +67,7 @@ class WritingBalancer {
   }
 }
 
-/** Every master but those named is DOWN. */
+/** Marks every master as DOWN, except those in `up`. */
 const mastersDown = (state: World, ...up: readonly string[]): World =>
   withBalancer(state, lb1, ({ stats }) => ({
     stats: (stats ?? []).map((row) => (up.includes(row.server) ? row : { ...row, status: "DOWN" })),
@@ -89,7 +89,7 @@ const planned = (state: World): Step<"balance"> => {
   return step?.do === "balance" ? step : assert.fail("nothing is planned");
 };
 
-/** Runs work that waits, with a clock of its own. */
+/** Runs work that waits, using mock timers. */
 async function endOfWork(work: () => Promise<unknown>): Promise<unknown> {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
   let ended = false;
@@ -109,7 +109,7 @@ async function endOfWork(work: () => Promise<unknown>): Promise<unknown> {
 afterEach(() => mock.timers.reset());
 
 describe("a pool is never left without a server", () => {
-  it("the last one that is UP is neither drained nor dropped, though the plan said so when the others were UP", async () => {
+  it("does not drain or remove the last server that is UP, even if the others were UP at planning time", async () => {
     const host = new WritingBalancer();
     host.stats = csv(host.stats, "master3");
     const step = planned(world);
@@ -120,30 +120,30 @@ describe("a pool is never left without a server", () => {
     );
     assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
   });
-  it("others that were DOWN for the plan and are UP now are not waited for", async () => {
+  it("does not wait for servers that were DOWN at planning time and are UP now", async () => {
     const host = new WritingBalancer();
     host.drains = true;
     mock.timers.enable({ apis: ["setTimeout"] });
     await editPools(host.context, planned(mastersDown(world, "master3")));
     assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
-  it("a pool that is given up does not wait for another server", async () => {
+  it("does not wait for another server in a pool that may be emptied", async () => {
     const host = new WritingBalancer();
     host.stats = csv(host.stats, "master3");
     const step = planned(world);
     await endOfWork(() => editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }));
     assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
-  it("one that is DOWN itself takes nothing with it", async () => {
+  it("does not wait for another server if the leaving one is DOWN anyway", async () => {
     const host = new WritingBalancer();
     host.stats = csv(host.stats);
     const step = planned(mastersDown(world));
     const error = await endOfWork(() => editPools(host.context, step));
     assert.match(String(error), /nothing was to be drained/);
-    // and what a failed drain may have drained is put back
+    // The servers that the failed drain may have affected are put back.
     assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443", "putting drained servers back"]);
   });
-  it("nor does a master go out for a restart while it is the last one that is UP", async () => {
+  it("does not take a master out for a restart while it is the last one that is UP", async () => {
     const host = new WritingBalancer();
     host.stats = csv(host.stats, "master0");
     const error = await endOfWork(() => takeOutOfPools(host.context, [lb1], identityOf(master(0), change)));
@@ -152,8 +152,8 @@ describe("a pool is never left without a server", () => {
   });
 });
 
-describe("a master goes out for a restart", () => {
-  it("and every load balancer whose answer is lost meanwhile is named, so that it can be read back", async () => {
+describe("taking a master out for a restart", () => {
+  it("reports every load balancer whose response was lost, so that its state can be read back", async () => {
     const host = new WritingBalancer();
     host.lost = 2;
     const error = await endOfWork(() => takeOutOfPools(host.context, [lb1, lb1], identityOf(master(0), change)));
@@ -165,7 +165,7 @@ describe("a master goes out for a restart", () => {
   });
 });
 
-describe("pulumi dies while a server is drained", () => {
+describe("if pulumi dies while a server is being drained", () => {
   it("nothing is written afterwards", async () => {
     const host = new WritingBalancer();
     host.drains = true;
@@ -173,7 +173,7 @@ describe("pulumi dies while a server is drained", () => {
     await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
     assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
-  it("alive, it goes on with the file", async () => {
+  it("the file is edited as usual if pulumi is still running", async () => {
     const host = new WritingBalancer();
     host.drains = true;
     await editPools(host.context, planned(world));

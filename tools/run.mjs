@@ -1,5 +1,5 @@
-// `node tools/run.mjs <script.ts> [args…]`: the launcher for every package.json script. It needs only Node 20. It brings
-// node_modules up to date, and then runs the script with the newer Node that is installed there.
+// `node tools/run.mjs <script.ts> [args…]`: the launcher for every package.json script. It needs only Node 20.
+// It brings node_modules up to date, and then runs the script with the newer Node that is installed there.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { delimiter, join } from "node:path";

@@ -43,17 +43,14 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
   return { passed, success: hasPassed() && skipped.length === 0, report: report + skipped.join("") };
 }
 
-/**
- * The folders of `tests/` that share a process. All other folders share one more process. The groups take about equally
- * long. The last group does not load `tests/support/preflight.ts`, whose stricter `Refusal.isSameAs` would fail the
- * tests of `Refusal`.
- */
+/** The folders of `tests/` that share a process. All other folders share one more process. */
 const groups = [
-  ["preflight"],
-  ["openshift"],
+  ["checks", "engine"],
+  ["cluster"],
+  ["formats"],
+  ["resources", "actions"],
   ["simulation", "search"],
   ["commands"],
-  ["archive", "remote", "scripts", "text", "tools"],
 ];
 
 /** Returns the name of the process for a file. A file that mocks Pulumi runs alone, because the SDK's mocks are global. */

@@ -12,7 +12,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import type { EndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
 import type { FileFacts } from "../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { ServerStats } from "../../providers/formats/haproxy/stats.ts";
 import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";
 import {

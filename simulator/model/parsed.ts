@@ -1,7 +1,8 @@
 /** Parses the model's files with the product's parsers. Results are cached, as each text is read thousands of times. */
 import { memoizeRecent } from "../../providers/formats/collections.ts";
 import { type FileFacts, fileFromBytes } from "../../providers/formats/facts.ts";
-import { type FileEntry, HaproxyConfig, serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
+import { type FileEntry, serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { haproxyPath } from "./texts.ts";
 

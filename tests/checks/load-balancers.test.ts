@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
-import { HaproxyConfig } from "../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { type JudgementInTexts, preflightTexts as judge } from "../support/preflight.ts";
 import { masterAddress, mastersOf, removalPlanOf, swap, withBalancer, withMasterConfig } from "../support/world.ts";
 

@@ -22,7 +22,7 @@ import type { World } from "../../providers/engine/model/world.ts";
 import { standingNow } from "../../providers/engine/pages/cluster-status.ts";
 import { type PlanDocument, planDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";

@@ -31,7 +31,8 @@ import {
   type HostAddresses,
   isReachable,
 } from "../../providers/formats/facts.ts";
-import { HaproxyConfig, serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
+import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
 import { type Settings, checkSettings, declaredHosts } from "../../providers/formats/settings.ts";

@@ -1,14 +1,18 @@
-/** Finds the names, groups and `host_vars` of the leaving hosts in the inventory, and computes the edited inventory. */
+/** How the inventory changes when hosts leave: their names, their variables, and which hosts come first as CA holders. */
+import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { type InventoryFacts, hostVarsOf } from "../../cluster/inventory/facts.ts";
 import { editFolder } from "../../cluster/inventory/ignored-files.ts";
+import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import {
   type KnownHosts,
   keepsBalancer,
   leavesAs,
   leavingHostNames,
+  returningMasters,
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
 import { hostsOfStayingMembers, identityOf } from "../../engine/model/identity.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -19,7 +23,7 @@ import { noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { type KeptGroup, formatGroups, groupsBesideEtcd } from "../../formats/inventory/model/leave-group.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { holdersAfterRemoval } from "./ca-hosts.ts";
+import { type Holding, findCaHolders, hasSameCertificate, keeperAfter } from "../ca-holders.ts";
 
 /** The maximum number of hosts or paths that a step's title lists. */
 export const mostInTitle = 5;
@@ -103,3 +107,27 @@ export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Se
 
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
   editFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));
+
+export const authorityHolders = (world: World, change: Change): FirstOfGroup[] =>
+  (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((name) => {
+    const keeper = keeperAfter(world, change, name);
+    return keeper === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(keeper, change) }];
+  });
+
+export const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
+  firstsWithout(leavingHostNames(change), change, authorityHolders(world, change));
+
+/**
+ * Returns the hosts that must stay first in their groups when a master returns. The returning master may be first
+ * again, unless its former CA has issued a certificate since, or a removal in the same run needs the CA holders first.
+ */
+export function holdersAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
+  const ofRemoval = holdersAfterRemoval(world, change);
+  if (ofRemoval.length > 0) return ofRemoval;
+  return authorityHolders(world, change).filter(({ group }) => {
+    const { holder, held } = findCaHolders(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
+    const isAsNew = ({ serial, certificate }: Holding): boolean =>
+      serial === holder?.serial && hasSameCertificate(certificate, holder.certificate);
+    return !held.some((holding) => holding.host in returningMasters(change) && isAsNew(holding));
+  });
+}

@@ -6,7 +6,8 @@ import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { fileWithText, isReachable } from "../../formats/facts.ts";
-import { HaproxyConfig, apiLines } from "../../formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { apiLines } from "../../formats/haproxy/edit.ts";
 import { addHostServers } from "../../formats/haproxy/new-servers.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 

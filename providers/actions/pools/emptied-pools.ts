@@ -6,7 +6,8 @@ import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { clientPorts } from "../../formats/haproxy/binds.ts";
-import { type HaproxyConfig, apiLines } from "../../formats/haproxy/edit.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { apiLines } from "../../formats/haproxy/edit.ts";
 import { type ServerLine, portPart, serversOfHost } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 

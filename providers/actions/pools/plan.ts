@@ -20,26 +20,20 @@ import {
   leavingMasters,
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
-import { requireBalancerFacts, describeListEdit, noHostLeaves } from "../../engine/model/planner.ts";
+import { describeListEdit, noHostLeaves, requireBalancerFacts } from "../../engine/model/planner.ts";
 import { identityAtBalancer, serverOf, serversBesideNodes } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { type FileReplacement, ifReachable, isReachable } from "../../formats/facts.ts";
-import {
-  type HaproxyConfig,
-  apiLines,
-  dropHostServers,
-  hostServerEntries,
-  isApiLine,
-  serverEntries,
-} from "../../formats/haproxy/edit.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { apiLines, dropHostServers, hostServerEntries, isApiLine, serverEntries } from "../../formats/haproxy/edit.ts";
 import { templatesIn } from "../../formats/haproxy/other-routes.ts";
 import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { addressPart } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { Refusal, withRefusalContext, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
 import { adoptedServers, balancerWith } from "./adopted-servers.ts";
 import { dispensableSections } from "./emptied-pools.ts";
 

@@ -1,7 +1,7 @@
 /** Parses the output of `balancerProbe`. */
 import { isIpLiteral } from "../../formats/addresses.ts";
 import type { FileFacts } from "../../formats/facts.ts";
-import { HaproxyConfig } from "../../formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { type ServerStats, statsOf } from "../../formats/haproxy/stats.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";

@@ -8,9 +8,9 @@ import {
   usualApiPort,
 } from "../../formats/addresses.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import {
   type FileEntry,
-  type HaproxyConfig,
   apiLines,
   disableHostServers,
   hostServerEntries,

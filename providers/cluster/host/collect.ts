@@ -18,7 +18,7 @@ import {
   secretCertificatesProbe,
 } from "./certificates.ts";
 import { readIdentity } from "./facts.ts";
-import { parseFramedOutput, maxFileBytes, withFramedOutput } from "./framed-output.ts";
+import { maxFileBytes, parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import { type KeptFile, keptFacts, keptProbe, keptTexts, keptTextsProbe, runThatKept } from "./kept-copies.ts";
 import { identityProbe } from "./probe.ts";

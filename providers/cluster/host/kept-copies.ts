@@ -1,28 +1,12 @@
 /** Reads the `.before-<run>` copies that earlier runs made of the files they edited on a host. */
-import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
+import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import type { MasterFacts } from "../master/facts.ts";
 import { partText } from "./facts.ts";
 import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
-
-/** A copy of a load balancer's file, made before an earlier run edited it. */
-export interface KeptFile extends FileFacts {
-  /** When the copy was made, in seconds since the epoch by the host's clock. */
-  readonly at: number;
-  /** The names of the hosts that the run retired, according to the load balancer's journal. */
-  readonly left?: readonly string[];
-}
 
 /** Extracts the run id from a copy's file name. Returns undefined if this program did not make the copy. */
 export const runThatKept = ({ path }: Pick<KeptFile, "path">): string | undefined =>
   /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
-
-export interface UndeclaredFacts {
-  /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
-  readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
-  /** The newest copy of each configuration file, keyed by load balancer. */
-  readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
-}
 
 const readNewestCopy = (path: string, n: number): string =>
   sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"\n`;
@@ -41,8 +25,7 @@ export function keptFacts(stdout: string): KeptFile[] {
   });
 }
 
-/** The maximum number of distinct copies to read per file, and of hosts to query in parallel. */
-export const [mostCopies, askedAtOnce] = [8, 20];
+export const mostCopies = 8;
 
 /** Reads the newest copies that match `pattern`, an extended regex. A copy keeps its original's modification time. */
 export const keptTextsProbe = (paths: readonly string[], words: string): string =>
@@ -60,4 +43,12 @@ export function keptTexts(stdout: string, paths: readonly string[]): Record<stri
   const textsOf = (at: number): string[] =>
     parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
   return Object.fromEntries(paths.map((path, at) => [path, textsOf(at)]));
+}
+
+/** A copy of a load balancer's file, made before an earlier run edited it. */
+export interface KeptFile extends FileFacts {
+  /** When the copy was made, in seconds since the epoch by the host's clock. */
+  readonly at: number;
+  /** The names of the hosts that the run retired, according to the load balancer's journal. */
+  readonly left?: readonly string[];
 }

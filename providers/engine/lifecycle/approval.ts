@@ -1,4 +1,4 @@
-/** Refuses a run if its plan or its files differ from the approved plan, or if it skips earlier resources. */
+/** Refuses a run if its plan or its files differ from the approved plan. */
 import { readFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -6,8 +6,6 @@ import { approvedVariable } from "../../remote/record/origin.ts";
 import { inventoryHost } from "../model/inventory.ts";
 import type { Change, World } from "../model/world.ts";
 import { type PlanDocument, planSchema } from "../pages/document.ts";
-import { allBefore } from "./declared-resources.ts";
-import type { Session } from "./session.ts";
 
 /** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planVariable = "OPENSHIFT_MASTERS_PLAN";
@@ -63,20 +61,4 @@ function filesIn(facts: unknown): ReadFile[] {
       ? [{ path: facts.path, sha256: facts.sha256 }]
       : [];
   return [...files, ...Object.values(facts).flatMap(filesIn)];
-}
-
-/** On a lab, this environment variable allows a run of only some resources. */
-const partsVariable = "OPENSHIFT_MASTERS_PARTS";
-
-/** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
-export function requireWholeRun(session: Session, label: string): void {
-  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
-  const missing = allBefore(session.chain, session.settings, label).filter(
-    (earlier) => !session.learnt.checked.includes(earlier),
-  );
-  if (missing.length > 0)
-    throw new Refusal(
-      "run-partial",
-      `refused, nothing was touched: this run leaves out ${missing.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
-    );
 }

@@ -31,7 +31,7 @@ export function masterToQuery(session: FactSource, world: World, change: Change)
 }
 
 /** Limits concurrency, because there may be hundreds of nodes. */
-const probedAtOnce = 20;
+export const probedAtOnce = 20;
 
 /** Returns undefined if the host was not queried. */
 export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>

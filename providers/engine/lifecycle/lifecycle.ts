@@ -14,9 +14,9 @@ import {
   type Ledger,
   type ListedOperation,
   fieldOf,
+  forbidsStarts,
   isReturn,
   listOperations,
-  forbidsStarts,
   withField,
 } from "../ledger/ledger.ts";
 import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
@@ -27,9 +27,9 @@ import {
   type Inputs,
   type Outputs,
   addressesOfInput,
-  resourceLabel,
   asStringList,
   asStringMap,
+  resourceLabel,
   withoutHosts,
 } from "../model/inputs.ts";
 import { hasNoOperations } from "../model/planner.ts";
@@ -40,8 +40,8 @@ import { refusalPage } from "../pages/refusal-page.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../pages/steps.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { type PlannedSteps, type StepProgress, clusterAfterFailure, isSkipped } from "./apply-steps.ts";
-import { refusalsOfChangedFiles, requireWholeRun } from "./approval.ts";
-import { waitingOrder } from "./declared-resources.ts";
+import { refusalsOfChangedFiles } from "./approval.ts";
+import { allBefore, waitingOrder } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
   type RetirementSteps,
@@ -52,8 +52,8 @@ import {
   hostsRetiredBy,
   keptOutputs,
   pendingSteps,
-  refusalOfUnshownEdit,
   plannedFileHashes,
+  refusalOfUnshownEdit,
   stepsInHand,
 } from "./outcome.ts";
 import type { LocalProbes } from "./probes.ts";
@@ -525,3 +525,19 @@ const refusedCheck = (
 });
 
 const urnOf = ({ urn }: Inputs): string | undefined => (typeof urn === "string" ? urn : undefined);
+
+/** On a lab, this environment variable allows a run of only some resources. */
+const partsVariable = "OPENSHIFT_MASTERS_PARTS";
+
+/** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
+export function requireWholeRun(session: Session, label: string): void {
+  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
+  const missing = allBefore(session.chain, session.settings, label).filter(
+    (earlier) => !session.learnt.checked.includes(earlier),
+  );
+  if (missing.length > 0)
+    throw new Refusal(
+      "run-partial",
+      `refused, nothing was touched: this run leaves out ${missing.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
+    );
+}

@@ -9,7 +9,7 @@ import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
-import type { UndeclaredFacts } from "../../cluster/host/kept-copies.ts";
+import type { KeptFile } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleAnswer } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { Leftovers } from "../../cluster/leftovers/host-files.ts";
@@ -158,3 +158,10 @@ export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
 /** The identities of the hosts at the last `up`. */
 export type RememberedHosts = Readonly<Record<string, Identity>>;
+
+export interface UndeclaredFacts {
+  /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
+  readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
+  /** The newest copy of each configuration file, keyed by load balancer. */
+  readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
+}

@@ -2,7 +2,7 @@
 import { type HostIdentity, bracketIpv6, canonicalAddress } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
-import type { HaproxyConfig } from "./edit.ts";
+import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";
 import { addressPart, portPart, serversOfHost } from "./servers.ts";
 

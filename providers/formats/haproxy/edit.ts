@@ -1,10 +1,11 @@
 import { type HostIdentity, hostApiPort } from "../addresses.ts";
 import { clientPorts } from "./binds.ts";
-import { type ConfigFile, type ConfigLine, readConfigLines } from "./lines.ts";
+import type { HaproxyConfig } from "./config.ts";
+import type { ConfigFile, ConfigLine } from "./lines.ts";
 import { refuseOtherRoutes } from "./other-routes.ts";
 import { refuseReferences } from "./references.ts";
 import { isWeightless, refuseAllDisabled, refuseEmptied, refuseUneditable } from "./refusals.ts";
-import { type ServerLine, portPart, serverLines, serversOfHost } from "./servers.ts";
+import { type ServerLine, portPart, serversOfHost } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";
 
 /** The location of a server line, e.g. `{ section: "backend mgmt8443", server: "master0", line: 42 }` (1-based). */
@@ -158,35 +159,6 @@ function editedText(
 function withDisabledMark(body: string): string {
   const end = haproxyWords(body).words.at(-1)?.end ?? body.length;
   return `${body.slice(0, end)}${ourMark}${body.slice(end)}`;
-}
-
-/** The files that haproxy reads, in the order of its command line. They are parsed once, on first use. */
-export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
-  readonly files: readonly T[];
-  #lines: readonly ConfigLine[] | undefined;
-  #servers: readonly ServerLine[] | undefined;
-
-  constructor(files: readonly T[]) {
-    this.files = files;
-  }
-
-  get lines(): readonly ConfigLine[] {
-    return (this.#lines ??= readConfigLines(this.files));
-  }
-
-  /** All `server` lines in file order. @throws Refusal on every access if one has an open quote or no address */
-  get servers(): readonly ServerLine[] {
-    return (this.#servers ??= serverLines(this.lines));
-  }
-
-  /** Replaces the text of each file. Unchanged files, and an unchanged configuration, stay the same objects. */
-  withTexts(textOf: (file: ConfigFile) => string): HaproxyConfig {
-    const files = this.files.map((file): ConfigFile => {
-      const text = textOf(file);
-      return text === file.text ? file : { ...file, text };
-    });
-    return files.every((file, at) => file === this.files[at]) ? this : new HaproxyConfig(files);
-  }
 }
 
 /** Returns only the server lines for the host's API. Its other services stay in their pools during an API restart. */

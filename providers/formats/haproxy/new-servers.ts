@@ -3,7 +3,8 @@ import { type HostIdentity, bracketIpv6, canonicalAddress, hostApiPort, isIpLite
 import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type HaproxyConfig, apiLines, withoutOurMark } from "./edit.ts";
+import type { HaproxyConfig } from "./config.ts";
+import { apiLines, withoutOurMark } from "./edit.ts";
 import { withLineEnds } from "./former-positions.ts";
 import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
 import { haproxyWordValues, haproxyWords } from "./tokens.ts";

@@ -1,7 +1,7 @@
 /** Finds lines, other than a host's server lines, that send traffic to the host. */
 import { type HostIdentity, addressMatcher } from "../addresses.ts";
 import { maskLine } from "../text/mask.ts";
-import type { HaproxyConfig } from "./edit.ts";
+import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
 

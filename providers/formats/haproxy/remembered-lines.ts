@@ -5,7 +5,8 @@ import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type FilePlace, type HaproxyConfig, serverPlaceOf, withoutOurMark } from "./edit.ts";
+import type { HaproxyConfig } from "./config.ts";
+import { type FilePlace, serverPlaceOf, withoutOurMark } from "./edit.ts";
 import {
   type FormerSection,
   type LostServer,

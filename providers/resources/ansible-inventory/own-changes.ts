@@ -1,6 +1,10 @@
 /** Finds the edits that an earlier run made and did not commit, by replaying them on the committed files. */
-import { authorityHolders, holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
-import { firstsWithout, leavingIdentities } from "../../actions/inventory/leaving.ts";
+import {
+  authorityHolders,
+  firstsWithout,
+  holdersAfterReturn,
+  leavingIdentities,
+} from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
 import { withHostNames, withLeaving, withNodesLeaving } from "../../engine/model/change-edits.ts";
 import {

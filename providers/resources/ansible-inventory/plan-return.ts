@@ -1,5 +1,5 @@
 /** Plans to add working, declared masters to the inventory again, using their lines from the kept copies. */
-import { holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
+import { holdersAfterReturn } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, hostVarsOf, placeOfHostVars } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";

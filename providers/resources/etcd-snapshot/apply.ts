@@ -30,6 +30,9 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { takeV2Backup } from "./apply-etcd-v2.ts";
 import { type RehearsalOptions, rehearse } from "./apply-test-restore.ts";
 
+/** The number of revisions by which a snapshot may be behind the live member. */
+const maxRevisionLag = 10_000n;
+
 export interface SnapshotOptions extends BackupOptions {
   /** The client URL of the host's own member, such as `https://192.0.2.1:2379`. It must not be a list. */
   endpoint: string;
@@ -41,8 +44,6 @@ export interface SnapshotOptions extends BackupOptions {
   /** Whether to back up the v2 store too. */
   v2: boolean;
   rehearsal: RehearsalOptions["on"];
-  /** The maximum number of revisions by which the snapshot may be behind the live member. The default is 10,000. */
-  maximumLag?: number;
 }
 
 /** Seconds to save, move and hash the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
@@ -193,7 +194,7 @@ function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string
       `it holds revision ${revision}, the cluster was already at ${options.liveRevision}`,
       "this member lags; take the snapshot from the one with the highest revision",
     );
-  if (BigInt(now.revision) - BigInt(revision) > BigInt(options.maximumLag ?? 10_000))
+  if (BigInt(now.revision) - BigInt(revision) > maxRevisionLag)
     throw wrong(
       `it holds revision ${revision}, the member is at ${now.revision} by now`,
       "see what writes so much, and run this again",

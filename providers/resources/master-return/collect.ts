@@ -1,11 +1,10 @@
 /** Collects what a return needs: the file copies that retirements kept, and the files that a returning master lacks. */
 import { hasApiManifest } from "../../cluster/archive/master-files.ts";
-import { askedAtOnce } from "../../cluster/host/kept-copies.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import { type FactSource, answeringMasters } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, answeringMasters, probedAtOnce } from "../../engine/lifecycle/fact-access.ts";
 import { hasOperation, returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
@@ -54,7 +53,7 @@ async function lookAtKeptTexts(session: FactSource, world: World, change: Change
     .join("|");
   const hosts = { ...addressesOf(haproxiesIn(settings)), ...stayingAs(change, "master", "etcd", "node") };
   const kept: Record<string, ReturnFacts["kept"][string]> = {};
-  await runConcurrently(Object.entries(hosts), askedAtOnce, async ([name, address]) => {
+  await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
     const paths = editedPaths(name, world);
     if (paths.length > 0) kept[name] = await session.driver.probes.keptTexts(session.host(name, address), paths, words);
   });

@@ -4,7 +4,8 @@ import { describe, it } from "node:test";
 import { servedAlone } from "../../../providers/cluster/haproxy/server-state.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { sniNamesFor } from "../../../providers/formats/haproxy/binds.ts";
-import { HaproxyConfig, apiLines, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { apiLines, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 
 const [host, two, three] = [1, 2, 3].map((n): HostIdentity => ({
   name: `master-${n}`,

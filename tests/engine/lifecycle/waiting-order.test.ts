@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { requireWholeRun } from "../../../providers/engine/lifecycle/approval.ts";
 import {
   balancerTurns,
   declaredResources,
   waitingOrder,
 } from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { requireWholeRun } from "../../../providers/engine/lifecycle/lifecycle.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";

@@ -2,12 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isReachable } from "../../../providers/formats/facts.ts";
-import {
-  HaproxyConfig,
-  disableHostServers,
-  dropHostServers,
-  serverEntries,
-} from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { disableHostServers, dropHostServers, serverEntries } from "../../../providers/formats/haproxy/edit.ts";
 import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";

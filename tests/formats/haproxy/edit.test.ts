@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { bindsFor } from "../../../providers/formats/haproxy/binds.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import {
-  HaproxyConfig,
   disableHostServers,
   dropHostServers,
   hostServerEntries,

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { HaproxyConfig, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 import { addHostServers } from "../../../providers/formats/haproxy/new-servers.ts";
 
 const hostOf = (n: number): HostIdentity => ({ name: `m-${n}.example.com`, addresses: [`192.0.2.1${n}`] });

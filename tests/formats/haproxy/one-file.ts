@@ -1,9 +1,9 @@
 /** Test helpers that apply the haproxy editors to a configuration with a single file. */
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import {
   type FileEntry,
   type FilePlace,
-  HaproxyConfig,
   type ServerEntry,
   type ServerPlace,
   disableHostServers,

@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { HaproxyConfig, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/formats/haproxy/lines.ts";
 import {
   type KnownLines,

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { HaproxyConfig, disableHostServers, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { disableHostServers, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/formats/haproxy/lines.ts";
 import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
 import { effort } from "../../support/effort.ts";

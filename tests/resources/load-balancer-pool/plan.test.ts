@@ -20,7 +20,8 @@ import { identityAtBalancer, isOutOfPool } from "../../../providers/engine/model
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type FileFacts, isReachable } from "../../../providers/formats/facts.ts";
-import { HaproxyConfig, apiLines } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { apiLines } from "../../../providers/formats/haproxy/edit.ts";
 import type { KnownLines } from "../../../providers/formats/haproxy/remembered-lines.ts";
 import { isServing } from "../../../providers/formats/haproxy/stats.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";

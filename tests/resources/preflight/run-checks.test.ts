@@ -8,7 +8,7 @@ import { withLeaving, withLogIns, withStaying } from "../../../providers/engine/
 import { leavingHostNames, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../support/chain-planners.ts";
 import { type JudgementInTexts, preflightTexts as judge } from "../../support/preflight.ts";

@@ -24,7 +24,7 @@ import type { Session, StepContext } from "../../../providers/engine/lifecycle/s
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
-import { HaproxyConfig } from "../../../providers/formats/haproxy/edit.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";

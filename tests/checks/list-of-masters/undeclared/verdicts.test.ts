@@ -6,10 +6,10 @@ import {
   judgeUndeclared,
   undeclaredToVisit,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
-import type { KeptFile, UndeclaredFacts } from "../../../../providers/cluster/host/kept-copies.ts";
+import type { KeptFile } from "../../../../providers/cluster/host/kept-copies.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingAs } from "../../../../providers/engine/model/change-hosts.ts";
-import type { Change, Planner, World } from "../../../../providers/engine/model/world.ts";
+import type { Change, Planner, UndeclaredFacts, World } from "../../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../../providers/formats/facts.ts";
 import { addressesOf, asMasters } from "../../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../../support/chain-planners.ts";

@@ -1,0 +1,32 @@
+/** haproxy's configuration files, and their parsed lines. */
+import { type ConfigFile, type ConfigLine, readConfigLines } from "./lines.ts";
+import { type ServerLine, serverLines } from "./servers.ts";
+
+/** The files that haproxy reads, in the order of its command line. They are parsed once, on first use. */
+export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
+  readonly files: readonly T[];
+  #lines: readonly ConfigLine[] | undefined;
+  #servers: readonly ServerLine[] | undefined;
+
+  constructor(files: readonly T[]) {
+    this.files = files;
+  }
+
+  get lines(): readonly ConfigLine[] {
+    return (this.#lines ??= readConfigLines(this.files));
+  }
+
+  /** All `server` lines in file order. @throws Refusal on every access if one has an open quote or no address */
+  get servers(): readonly ServerLine[] {
+    return (this.#servers ??= serverLines(this.lines));
+  }
+
+  /** Replaces the text of each file. Unchanged files, and an unchanged configuration, stay the same objects. */
+  withTexts(textOf: (file: ConfigFile) => string): HaproxyConfig {
+    const files = this.files.map((file): ConfigFile => {
+      const text = textOf(file);
+      return text === file.text ? file : { ...file, text };
+    });
+    return files.every((file, at) => file === this.files[at]) ? this : new HaproxyConfig(files);
+  }
+}

@@ -37,6 +37,7 @@ import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
 import { type Settings, checkSettings, declaredHosts } from "../../providers/formats/settings.ts";
 import { changeBasis } from "../../providers/resources/chain.ts";
+import { jsonPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts";
 
 /**
  * What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is
@@ -399,43 +400,41 @@ export const nodeParts = (name: string, count: number): Record<string, Given> =>
   "stale:flanneld": "",
 });
 
-const leaderAnnotation = `{"holderIdentity":"${master(0)}_5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0","leaseDurationSeconds":15}`;
+const nodeRow = (name: string, address: string, fields: Readonly<Record<string, string | string[]>>): string =>
+  rowOf({ name, is: "Ready True KubeletReady", address: `InternalIP ${address}`, ...fields });
 
-const masterRole = "node-role.kubernetes.io/master:true";
+const masterNodeFields = { created: "2023-11-01T10:00:00Z", label: ["node-role.kubernetes.io/master true", "zone a"] };
 
 /** Every part of `clusterProbe`, with the pods of the hosts that leave. */
 export const clusterParts = (count: number, leaving: readonly string[]): Record<string, Given> => ({
-  nodes: [
-    numbers(count)
-      .map((m) => `${master(m)}||True|${masterAddress(m)}|2023-11-01T10:00:00Z|map[${masterRole} zone:a]\n`)
-      .join("") +
-      Object.entries(nodeAddresses)
-        .map(([name, at]) => `${name}||True|${at}||map[zone:a]\n`)
-        .join(""),
-    0,
-  ],
-  endpoints: [
-    `${numbers(count)
-      .map((m) => `${masterAddress(m)} `)
-      .join("")}|https=8443 dns=8053 dns-tcp=8053 \n`,
-    0,
-  ],
-  leaders: [`openshift-master-controllers|${leaderAnnotation}\nextension-apiserver-authentication|\n`, 0],
+  nodes: rowsPart(
+    ...numbers(count).map((m) => nodeRow(master(m), masterAddress(m), masterNodeFields)),
+    ...Object.entries(nodeAddresses).map(([name, address]) => nodeRow(name, address, { label: "zone a" })),
+  ),
+  endpoints: jsonPart({
+    kind: "Endpoints",
+    subsets: [
+      {
+        addresses: numbers(count).map((m) => ({ ip: masterAddress(m) })),
+        ports: Object.entries({ https: 8443, dns: 8053, "dns-tcp": 8053 }).map(([name, port]) => ({ name, port })),
+      },
+    ],
+  }),
+  leaders: rowsPart(
+    leaderRowOf("openshift-master-controllers", `${master(0)}_5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0`),
+    rowOf({ name: "extension-apiserver-authentication" }),
+  ),
   leases: ['error: the server doesn\'t have a resource type "leases"\n', 1],
-  ...Object.fromEntries(leaving.map((name): [string, Given] => [`pods:${name}`, [podsText(name), 0]])),
+  ...Object.fromEntries(leaving.map((name): [string, Given] => [`pods:${name}`, podsPart(name)])),
 });
-/**
- * Static pods, a daemon's, a finished one, and one that a drain has to move:
- * `namespace|name|owner|mirror|emptyDir|phase|uid|controller`.
- */
-const podsText = (name: string): string =>
-  [
-    `kube-system|master-api-${name}||5b1d9a||Running|5b1d9a|`,
-    "openshift-sdn|sdn-x7k2p|DaemonSet|||Running|7c0e11|sdn",
-    "default|build-1-build|Build|||Succeeded|a3f2c4|build-1",
-    "default|router-1-abcde|ReplicationController|||Running|e91b07|router-1",
-    "",
-  ].join("\n");
+/** A static pod, a DaemonSet's pod, a finished pod, and a pod that a drain has to evict. */
+const podsPart = (name: string): Given =>
+  rowsPart(
+    podRowOf(`kube-system/master-api-${name}`, "", { mirror: "5b1d9a", uid: "5b1d9a" }),
+    podRowOf("openshift-sdn/sdn-x7k2p", "DaemonSet sdn", { uid: "7c0e11" }),
+    podRowOf("default/build-1-build", "Build build-1", { phase: "Succeeded", uid: "a3f2c4" }),
+    podRowOf("default/router-1-abcde", "ReplicationController router-1", { uid: "e91b07" }),
+  );
 
 /** A file of a host, with the hash of its bytes. */
 export const fileFactsOf = (path: string, text: string): FileFacts => ({
@@ -477,15 +476,23 @@ export function healthyWorld(count: number, leaving: readonly string[] = [], lea
 
 /** Every part of `budgetProbe`: the one pod that has to move is under a budget that allows it. */
 export const budgetParts = (leaving: readonly string[]): Record<string, Given> => ({
-  budgets: ["budget|default|router|policy/v1beta1|1|2|1|2|1|<no value>|selector|deploymentconfig=router,|\nend\n", 0],
+  budgets: jsonPart({
+    items: [
+      {
+        apiVersion: "policy/v1beta1",
+        metadata: { namespace: "default", name: "router" },
+        spec: { minAvailable: 1, selector: { matchLabels: { deploymentconfig: "router" } } },
+        status: { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 },
+      },
+    ],
+  }),
   ...Object.fromEntries(
     leaving.map((name): [string, Given] => [
       `pods:${name}`,
-      [
-        "pod|default|build-1-build||openshift.io/build.name=build-1,\n" +
-          "pod|default|router-1-abcde||deploymentconfig=router,router=router,\nend\n",
-        0,
-      ],
+      rowsPart(
+        rowOf({ namespace: "default", name: "build-1-build", label: "openshift.io/build.name build-1" }),
+        rowOf({ namespace: "default", name: "router-1-abcde", label: ["deploymentconfig router", "router router"] }),
+      ),
     ]),
   ),
 });

@@ -4,7 +4,7 @@ import type { Unknown } from "../../formats/facts.ts";
 import { controllerKinds } from "./capacity-probe.ts";
 import type { Labels, Requirement } from "./disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "./facts.ts";
-import { fieldWords, readRows } from "./rows.ts";
+import { fieldWords, hasCondition, parseLabelFields, parsePodIdentity, readRows } from "./rows.ts";
 import {
   type NodeTerms,
   type PersistentVolume,
@@ -95,7 +95,7 @@ export function parseCapacityFacts(stdout: string): CapacityFacts | Unknown {
 
 const parseServiceRow = (row: URLSearchParams): CapacityFacts["services"][number] => ({
   namespace: row.get("namespace") ?? "",
-  selector: labelsOf(row, "select"),
+  selector: parseLabelFields(row, "select"),
 });
 
 const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName: string] => [
@@ -107,17 +107,11 @@ const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName
   row.get("node") ?? "",
 ];
 
-const labelsOf = (row: URLSearchParams, name: string): Labels =>
-  new Map(fieldWords(row, name).map(([key = "", value = ""]) => [key, value]));
-
-const hasCondition = (row: URLSearchParams, start: string): boolean =>
-  row.getAll("is").some((condition) => condition.startsWith(start));
-
 function parseNodeRow(row: URLSearchParams): CapacityNode {
   const [cpu, memory, pods] = fieldWords(row, "offer")[0] ?? [];
   return {
     name: row.get("name") ?? "",
-    labels: labelsOf(row, "label"),
+    labels: parseLabelFields(row),
     taints: fieldWords(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
     offers: { cpu: quantityOf(cpu), memory: quantityOf(memory), pods: quantityOf(pods) },
     takesPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
@@ -125,8 +119,7 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
 }
 
 function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
-  const [owner = "", controller = ""] = fieldWords(row, "owner")[0] ?? [];
-  const [namespace, node] = [row.get("namespace") ?? "", row.get("node") ?? ""];
+  const [identity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
   // init containers run one after the other, and before the others
   const asked = (at: number): number =>
     Math.max(
@@ -134,13 +127,10 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
       ...fieldWords(row, "first").map((words) => quantityOf(words[at])),
     );
   return {
-    namespace,
-    name: row.get("name") ?? "",
-    owner,
-    controller,
+    ...identity,
     mirror: Boolean(row.get("mirror")),
     node,
-    labels: labelsOf(row, "label"),
+    labels: parseLabelFields(row),
     config: row.get("config") ?? "",
     images: row.getAll("image"),
     created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
@@ -149,7 +139,7 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
     unplaceable: hasCondition(row, "PodScheduled False Unschedulable"),
     asks: { cpu: asked(0), memory: asked(1) },
     hostPorts: fieldWords(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
-    selector: labelsOf(row, "select"),
+    selector: parseLabelFields(row, "select"),
     near: parseNodeTerms(row),
     apart: [...groupBy(fieldWords(row, "apart"), ([n]) => n).values()].map((term) => ({
       by: term[0][1] ?? "",
@@ -162,7 +152,7 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
       anyValue: operator === "Exists",
     })),
     volumes: parsePodVolumes(row),
-    pinned: node !== "" && nodeByController.get(controllerKey({ namespace, owner, controller })) === node,
+    pinned: node !== "" && nodeByController.get(controllerKey(identity)) === node,
   };
 }
 

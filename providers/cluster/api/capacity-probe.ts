@@ -2,13 +2,15 @@
 import { quote } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
+import { nodeBaseRow } from "./probe.ts";
 import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
 import { nodeTermsTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
 
 /** Seconds for the list of all pods: a large cluster has tens of thousands. */
 export const allPodsSeconds = 120;
 
-const { word, field, within, each, pairs, labels, annotation, requirement } = rowTemplate;
+const { word, field, within, each, pairs, labels, annotation, requirement, objectName, owner, conditions } =
+  rowTemplate;
 
 const requests = (name: string): string => within(".resources .requests", field(name, word(".cpu"), word(".memory")));
 
@@ -31,10 +33,6 @@ const antiAffinity = within(
   ),
 );
 
-const conditions = within(".status", each(".conditions", field("is", word(".type"), word(".status"), word(".reason"))));
-
-const objectName = field("namespace", word(".namespace")) + field("name", word(".name"));
-
 const podRow = [
   within(
     ".metadata",
@@ -43,7 +41,7 @@ const podRow = [
       field("created", word(".creationTimestamp")),
       field("ending", word(".deletionTimestamp")),
       labels("label", ".labels"),
-      each(".ownerReferences", `{{if .controller}}${field("owner", word(".kind"), word(".name"))}{{end}}`),
+      owner,
       annotation("mirror", "kubernetes.io/config.mirror"),
       annotation("config", "openshift.io/deployment-config.name"),
     ].join(""),
@@ -64,16 +62,8 @@ const podRow = [
   conditions,
 ].join("");
 
-const nodeRow = [
-  within(".metadata", field("name", word(".name")) + labels("label", ".labels")),
-  within(
-    ".spec",
-    field("cordoned", word(".unschedulable")) +
-      each(".taints", field("taint", word(".key"), word(".value"), word(".effect"))),
-  ),
-  within(".status .allocatable", field("offer", word(".cpu"), word(".memory"), word(".pods"))),
-  conditions,
-].join("");
+const nodeRow =
+  nodeBaseRow + within(".status .allocatable", field("offer", word(".cpu"), word(".memory"), word(".pods")));
 
 const serviceRow = within(".metadata", objectName) + within(".spec", labels("select", ".selector"));
 
@@ -82,17 +72,19 @@ const controllerRow =
 
 const podsShell = `pods() { timeout ${allPodsSeconds} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podRow)}; }`;
 
-export const controllerKinds = ["ReplicationController", "ReplicaSet", "StatefulSet", "Job"];
+const objectKinds = [
+  { kind: "Node", resource: "nodes", row: nodeRow },
+  { kind: "PersistentVolume", resource: "persistentvolumes", row: volumeRow },
+  { kind: "Service", resource: "services", row: serviceRow },
+  { kind: "ReplicationController", resource: "replicationcontrollers", row: controllerRow },
+  { kind: "ReplicaSet", resource: "replicasets.apps", row: controllerRow },
+  { kind: "StatefulSet", resource: "statefulsets.apps", row: controllerRow },
+  { kind: "Job", resource: "jobs.batch", row: controllerRow },
+];
 
-const objectResources =
-  "nodes,persistentvolumes,services,replicationcontrollers,replicasets.apps,statefulsets.apps,jobs.batch";
+export const controllerKinds = objectKinds.filter(({ row }) => row === controllerRow).map(({ kind }) => kind);
 
-const objectsFormat = rowsByKindFormat({
-  Node: nodeRow,
-  PersistentVolume: volumeRow,
-  Service: serviceRow,
-  ...Object.fromEntries(controllerKinds.map((kind) => [kind, controllerRow])),
-});
+const objectResources = objectKinds.map(({ resource }) => resource).join(",");
 
 /** Services and controllers may each be as many as the pods. */
 const objectsSeconds = 2 * allPodsSeconds + 30;
@@ -104,7 +96,7 @@ export const roomProbeSeconds = objectsSeconds + allPodsSeconds + 30;
 export const capacityProbe = (): string =>
   withFramedOutput(`${clusterShell}
 ${podsShell}
-checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${objectsFormat}
+checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
 checked pods pods --all-namespaces`);
 
 /** Up to so many namespaces are asked for one by one. */

@@ -1,9 +1,11 @@
-/** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
+/** Queries PodDisruptionBudgets (PDBs) and the labels of pods. */
+import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
-import { escapeControls, lastLines, quote } from "../../formats/text/quote.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { listOrEmpty, parseJsonPart } from "./json.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { podsOfNodesShell } from "./probe.ts";
+import { hasCondition, parseLabelFields, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
 export type Labels = ReadonlyMap<string, string>;
 
@@ -45,48 +47,16 @@ export interface PdbFacts {
   readonly jobs?: ReadonlySet<string>;
 }
 
-/** Bytes of an answer that are taken. */
-export const largestAnswer = 8 * 1024 * 1024;
+/** The size limit of the probe's output, in bytes. A PDB takes about 2 KiB as JSON. */
+export const largestAnswer = 32 * 1024 * 1024;
 
-const pairsTemplate = "{{range $key, $value := .}}{{urlquery $key}}={{urlquery $value}},{{end}}";
+const { word, field, within, objectName, conditions } = rowTemplate;
 
-const requirementTemplate = "{{urlquery .key}}:{{urlquery .operator}}:{{range .values}}{{urlquery .}},{{end}};";
-
-const budgetFields = [
-  "budget",
-  "{{urlquery .metadata.namespace}}",
-  "{{urlquery .metadata.name}}",
-  "{{.apiVersion}}",
-  "{{.status.disruptionsAllowed}}",
-  "{{.status.currentHealthy}}",
-  "{{.status.desiredHealthy}}",
-  "{{.status.expectedPods}}",
-  "{{.spec.minAvailable}}",
-  "{{.spec.maxUnavailable}}",
-  // one that is absent selects nothing, an empty one is another matter: `with` cannot tell them apart
-  `{{range $key, $any := .spec}}{{if eq $key "selector"}}selector{{end}}{{end}}`,
-  `{{with .spec.selector}}{{with .matchLabels}}${pairsTemplate}{{end}}{{end}}`,
-  `{{with .spec.selector}}{{range .matchExpressions}}${requirementTemplate}{{end}}{{end}}`,
-];
-
-const podFields = [
-  "pod",
-  "{{urlquery .metadata.namespace}}",
-  "{{urlquery .metadata.name}}",
-  "{{if .metadata.deletionTimestamp}}ending{{end}}",
-  `{{with .metadata.labels}}${pairsTemplate}{{end}}`,
-];
-
-const jobFields = [
-  "job",
-  "{{urlquery .metadata.namespace}}",
-  "{{urlquery .metadata.name}}",
-  `{{with .status}}{{range .conditions}}{{if eq .status "True"}}{{.type}},{{end}}{{end}}{{end}}`,
-];
-
-/** A last line of its own: an answer without it was cut off. */
-const listTemplate = (fields: readonly string[]): string =>
-  `go-template={{range .items}}${fields.join("|")}{{"\\n"}}{{end}}end{{"\\n"}}`;
+const podRow = within(
+  ".metadata",
+  objectName + field("ending", word(".deletionTimestamp")) + rowTemplate.labels("label", ".labels"),
+);
+const jobRow = within(".metadata", objectName) + conditions;
 
 /**
  * Reads all budgets, the labels of these nodes' pods, and with `jobs` which Jobs are over.
@@ -98,124 +68,75 @@ export const budgetProbe = (
   names: Readonly<Record<string, string>> = {},
 ): string =>
   withFramedOutput(`${clusterShell}
-checked budgets o get poddisruptionbudget --all-namespaces -o ${quote(listTemplate(budgetFields))}
-${podsOfNodesShell(nodes, names, (first) => listTemplate([first + podFields.join("|")]), "{{.spec.nodeName}}")}
-${jobs ? `checked jobs o get jobs --all-namespaces -o ${quote(listTemplate(jobFields))}` : ""}`);
+checked budgets o get poddisruptionbudget --all-namespaces -o json
+${podsOfNodesShell(nodes, names, podRow)}
+${jobs ? `checked jobs o get jobs --all-namespaces -o ${rowsFormat(jobRow)}` : ""}`);
 
-/** An answer that is not understood is no answer: a budget that is overlooked would block the drain. */
-class MalformedAnswer extends Error {}
+export const requirementSchema = z.object({ key: z.string(), operator: z.string(), values: listOrEmpty(z.string()) });
 
-/** Facts from `budgetProbe`. */
+const selectorSchema = z.object({
+  matchLabels: z.record(z.string(), z.string()).nullish(),
+  matchExpressions: listOrEmpty(requirementSchema),
+});
+const amount = z.union([z.number(), z.string()]).nullish();
+/** Until the controller has written the status, no pod may be evicted. */
+const count = z.int().nonnegative().default(0);
+
+const pdbSchema = z.object({
+  apiVersion: z.string().optional(),
+  metadata: z.object({ namespace: z.string(), name: z.string() }),
+  spec: z.object({ minAvailable: amount, maxUnavailable: amount, selector: selectorSchema.nullish() }),
+  status: z
+    .object({ disruptionsAllowed: count, currentHealthy: count, desiredHealthy: count, expectedPods: count })
+    .prefault({}),
+});
+
+/** Parses the output of `budgetProbe`. It returns all facts or none, since an overlooked PDB would block the drain. */
 export function budgetFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
   const parts = parseFramedOutput(stdout);
-  const rows = (name: string, tag: string, fields: number): string[][] => {
-    const part = parts.get(name);
-    const text = partUtf8(part);
-    if (part?.state !== 0) throw new MalformedAnswer(escapeControls(lastLines(text, 2).join(" / ")) || "no answer");
-    const lines = text.split("\n").filter((line) => line !== "");
-    if (lines.at(-1) !== "end") throw new MalformedAnswer("the answer was cut off");
-    // what oc warns about comes in the same stream
-    const tagged = lines.filter((line) => line.startsWith(`${tag}|`)).map((line) => line.split("|"));
-    if (tagged.some((row) => row.length !== fields)) throw new MalformedAnswer("the answer is not understood");
-    return tagged;
-  };
-  const readPart = <T>(what: string, ask: () => T): T => {
-    try {
-      return ask();
-    } catch (error) {
-      throw error instanceof MalformedAnswer ? new MalformedAnswer(`${what}: ${error.message}`) : error;
-    }
-  };
-  try {
-    return {
-      budgets: readPart("budgets", () => rows("budgets", "budget", budgetFields.length).map(budgetFromRow)),
-      pods: new Map(
-        nodes.map((node) => [
-          node,
-          readPart(
-            `pods of ${node}`,
-            () => new Map(rows(`pods:${node}`, "pod", podFields.length).map((row) => podFromRow(row))),
-          ),
-        ]),
-      ),
-      ...(parts.has("jobs")
-        ? { jobs: readPart("jobs", () => unfinishedJobs(rows("jobs", "job", jobFields.length))) }
-        : {}),
-    };
-  } catch (error) {
-    if (error instanceof MalformedAnswer) return { unknown: error.message };
-    throw error;
+  const list = parseJsonPart(parts.get("budgets"), z.object({ items: z.array(pdbSchema) }));
+  if ("unknown" in list) return { unknown: `budgets: ${list.unknown}` };
+  const pods = new Map<string, ReadonlyMap<string, PodLabels>>();
+  for (const node of nodes) {
+    const rows = parseRowsPart(parts.get(`pods:${node}`), parsePodLabels);
+    if ("unknown" in rows) return { unknown: `pods of ${node}: ${rows.unknown}` };
+    pods.set(node, new Map(rows));
   }
+  const facts = { budgets: list.items.map(toPdb), pods };
+  if (!parts.has("jobs")) return facts;
+  const jobs = parseRowsPart(parts.get("jobs"), (row) => (isFinishedJob(row) ? [] : [namespacedName(row)]));
+  return "unknown" in jobs ? { unknown: `jobs: ${jobs.unknown}` } : { ...facts, jobs: new Set(jobs.flat()) };
 }
 
-function budgetFromRow([, namespace, name, version = "", ...rest]: readonly string[]): Pdb {
-  const [allowed, healthy, desired, expected, least = "", most = "", selector, labels = "", requirements = ""] = rest;
-  const parsed = { labels: labelsFrom(labels), requirements: listItems(requirements, ";").map(requirementFrom) };
-  const empty = selector === "selector" && parsed.labels.size === 0 && parsed.requirements.length === 0;
-  // policy/v1's conversion keeps this meaning, whichever version an object was written in
-  const none = selector !== "selector" || (empty && version === "policy/v1beta1");
-  const amount = /^\d{1,9}%?$/;
+function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>): Pdb {
+  const selector = spec.selector && {
+    labels: new Map(Object.entries(spec.selector.matchLabels ?? {})),
+    requirements: spec.selector.matchExpressions,
+  };
+  const empty = selector?.labels.size === 0 && selector.requirements.length === 0;
+  const declared = (["minAvailable", "maxUnavailable"] as const).find((key) => /^\d{1,9}%?$/.test(String(spec[key])));
   return {
-    namespace: decodedField(namespace),
-    name: decodedField(name),
-    allowed: countFrom(allowed),
-    healthy: countFrom(healthy),
-    desired: countFrom(desired),
-    expected: countFrom(expected),
-    wants: amount.test(least) ? `minAvailable ${least}` : amount.test(most) ? `maxUnavailable ${most}` : "",
+    ...metadata,
+    allowed: status.disruptionsAllowed,
+    healthy: status.currentHealthy,
+    desired: status.desiredHealthy,
+    expected: status.expectedPods,
+    wants: declared === undefined ? "" : `${declared} ${String(spec[declared])}`,
     empty,
-    selector: none ? undefined : parsed,
+    // The conversion to policy/v1 preserves what an empty selector meant in the version that it was written in.
+    selector: empty && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),
   };
 }
 
-const podFromRow = ([, namespace, name, ending, labels = ""]: readonly string[]): [string, PodLabels] => [
-  `${decodedField(namespace)}/${decodedField(name)}`,
-  { labels: labelsFrom(labels), ending: ending === "ending" },
+const namespacedName = (row: URLSearchParams): string => `${row.get("namespace") ?? ""}/${row.get("name") ?? ""}`;
+
+const parsePodLabels = (row: URLSearchParams): [string, PodLabels] => [
+  namespacedName(row),
+  { labels: parseLabelFields(row), ending: Boolean(row.get("ending")) },
 ];
 
-const unfinishedJobs = (jobs: readonly (readonly string[])[]): ReadonlySet<string> =>
-  new Set(
-    jobs
-      .filter(([, , , conditions = ""]) => !/\b(?:Complete|Failed),/.test(conditions))
-      .map(([, namespace, name]) => `${decodedField(namespace)}/${decodedField(name)}`),
-  );
-
-function requirementFrom(text: string): Requirement {
-  const [key, operator, values = "", ...more] = text.split(":");
-  if (more.length > 0) throw new MalformedAnswer("the answer is not understood");
-  return { key: decodedField(key), operator: decodedField(operator), values: listItems(values, ",").map(decodedField) };
-}
-
-const labelsFrom = (text: string): Labels =>
-  new Map(
-    listItems(text, ",").map((pair): [string, string] => {
-      const [key, value, ...more] = pair.split("=");
-      if (value === undefined || more.length > 0) throw new MalformedAnswer("the answer is not understood");
-      return [decodedField(key), decodedField(value)];
-    }),
-  );
-
-/** Every item is followed by the mark. */
-const listItems = (text: string, mark: string): string[] => {
-  const items = text.split(mark);
-  if (items.pop() !== "") throw new MalformedAnswer("the answer is not understood");
-  return items;
-};
-
-/** Without a status, which the controller has not written yet, nothing may be evicted. */
-function countFrom(text = ""): number {
-  if (text === "<no value>") return 0;
-  if (!/^\d{1,9}$/.test(text)) throw new MalformedAnswer("the answer is not understood");
-  return Number(text);
-}
-
-function decodedField(text = ""): string {
-  try {
-    return decodeURIComponent(text.replaceAll("+", " "));
-  } catch {
-    throw new MalformedAnswer("the answer is not understood");
-  }
-}
+const isFinishedJob = (row: URLSearchParams): boolean =>
+  hasCondition(row, "Complete True ") || hasCondition(row, "Failed True ");
 
 /** Does the budget select this pod? As in the eviction API, an unknown operator selects nothing. */
 export function selectsPod(

@@ -1,9 +1,9 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
-import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { listOrEmpty, parseJsonPart, printEmptyList, stringOrEmpty } from "./json.ts";
 import { clusterShell } from "./oc-environment.ts";
-import { readRows, rowTemplate, rowsByKindFormat } from "./rows.ts";
 
 export interface HostSubnet extends HostEgress {
   /** The name of its Node. */
@@ -23,11 +23,6 @@ export interface EgressFacts {
   readonly projects: readonly EgressProject[];
 }
 
-const { word, field, within, list } = rowTemplate;
-
-const projectRow = within(".metadata", field("name", word(".name"))) + list("ip", ".egressIPs");
-const subnetRow = projectRow + field("host", word(".hostIP")) + list("cidr", ".egressCIDRs");
-
 /**
  * If the query fails, the list of API groups decides whether the API exists: `oc` reports an unknown type for other
  * failures too.
@@ -37,28 +32,33 @@ export const egressProbe = (): string =>
 sdn() { answer=$(o get "$@" 2>&1); code=$?
   if [ $code != 0 ]; then
     groups=$(o get --raw /apis) || return
-    case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) echo end; return ;; esac
+    case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${printEmptyList}; return ;; esac
   fi
   printf '%s\\n' "$answer"; return $code; }
-checked egress sdn hostsubnets,netnamespaces -o ${rowsByKindFormat({ HostSubnet: subnetRow, NetNamespace: projectRow })}`);
+checked egress sdn hostsubnets,netnamespaces -o json`);
+
+const validAddresses = listOrEmpty(z.string()).transform((all) => all.filter((one) => egressAddressForm.test(one)));
+
+const itemSchema = z.object({
+  kind: z.enum(["HostSubnet", "NetNamespace"]),
+  metadata: z.object({ name: z.string() }),
+  hostIP: stringOrEmpty,
+  egressIPs: validAddresses,
+  egressCIDRs: validAddresses,
+});
 
 export function parseEgress(stdout: string): EgressFacts | Unknown {
-  const rows = readRows(stdout, "egress");
-  if ("unknown" in rows) return rows;
-  const addresses = (row: URLSearchParams, name: string): string[] =>
-    row.getAll(name).filter((address) => egressAddressForm.test(address));
-  const parseProject = (row: URLSearchParams): EgressProject => ({
-    name: row.get("name") ?? "",
-    egressIPs: addresses(row, "ip"),
-  });
-  const parseSubnet = (row: URLSearchParams): HostSubnet => ({
-    ...parseProject(row),
-    hostIP: row.get("host") ?? "",
-    egressCIDRs: addresses(row, "cidr"),
-  });
+  const part = parseFramedOutput(stdout).get("egress");
+  if (part === undefined) return { unknown: "no answer" };
+  const list = parseJsonPart(part, z.object({ items: z.array(itemSchema) }));
+  if ("unknown" in list) return { unknown: `egress: ${list.unknown}` };
   return {
-    subnets: rows("egress", parseSubnet, ["HostSubnet"]),
-    projects: rows("egress", parseProject, ["NetNamespace"]).filter(({ egressIPs }) => egressIPs.length > 0),
+    subnets: list.items.flatMap(({ kind, metadata, ...rest }) =>
+      kind === "HostSubnet" ? { ...metadata, ...rest } : [],
+    ),
+    projects: list.items
+      .filter(({ kind, egressIPs }) => kind === "NetNamespace" && egressIPs.length > 0)
+      .map(({ metadata, egressIPs }) => ({ ...metadata, egressIPs })),
   };
 }
 

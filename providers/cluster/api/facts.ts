@@ -1,9 +1,11 @@
 /** Reads what `clusterProbe` prints. */
-import type { Unreachable } from "../../formats/facts.ts";
-import { summarizePart, partLines } from "../host/facts.ts";
-import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
-import { type Leases, type Renewals, leasesFrom, renewalsFrom } from "./leases.ts";
+import { z } from "zod";
+import type { Unknown, Unreachable } from "../../formats/facts.ts";
+import { parseFramedOutput } from "../host/framed-output.ts";
+import { listOrEmpty, parseJsonPart, stringOrEmpty } from "./json.ts";
+import { type Leases, leasesFrom } from "./leases.ts";
 import { type NodeMarks, readNodeMarks } from "./node-labels.ts";
+import { fieldWords, hasCondition, parsePodIdentity, parseRowsPart } from "./rows.ts";
 
 export interface PodFacts {
   readonly namespace: string;
@@ -53,87 +55,65 @@ export interface ClusterFacts {
   readonly unknown: readonly string[];
 }
 
-/** 3.11 prints labels as `map[a:b …]`, later ones as JSON. Self-labelled Nodes have `openshift.io/role`. */
-const masterLabel =
-  /[[{ ,"](?:node-role\.kubernetes\.io\/(?:master|control-plane)"?:|openshift\.io\/role"?: ?"?master\b)/;
+/** Nodes that label themselves have `openshift.io/role`. */
+const masterLabel = /^(?:node-role\.kubernetes\.io\/(?:master|control-plane) |openshift\.io\/role master\b)/;
+
+const subsetSchema = z.object({
+  addresses: listOrEmpty(z.object({ ip: z.string() })),
+  ports: listOrEmpty(z.object({ name: stringOrEmpty, port: z.number() })),
+});
+const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(subsetSchema) });
 
 /** Facts from `clusterProbe`. @param required the parts that the answer must have */
 export function clusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = parseFramedOutput(stdout);
-  const rows = (name: string) => partLines(parts.get(name)).map((line) => line.split("|"));
-  const missing = required.filter((name) => !parts.has(name)).map((name) => `${name}: no answer`);
-  const unknown = [...parts]
-    .filter(([name, part]) => part.state !== 0 && name !== "leaders" && name !== "leases")
-    .map(([name, part]) => `${name}: ${summarizePart(part)}`)
-    .concat(missing);
-  const subsets = parts.get("endpoints")?.state === 0 ? rows("endpoints") : [];
-  const addresses = subsets.map(([hosts = ""]) => hosts).join(" ");
-  const ports = subsets.map(([, some = ""]) => some).join(" ");
+  const unknown: string[] = [];
+  const known = <T extends object>(name: string, result: T | Unknown): T | undefined => {
+    if (!("unknown" in result)) return result;
+    if (parts.has(name)) unknown.push(`${name}: ${result.unknown}`);
+    return undefined;
+  };
+  const nodes = known("nodes", parseRowsPart(parts.get("nodes"), nodeOfRow)) ?? [];
+  const subsets = known("endpoints", parseJsonPart(parts.get("endpoints"), endpointsSchema))?.subsets ?? [];
+  const pods = [...parts].flatMap(([name, part]) => {
+    const list = name.startsWith("pods:") ? known(name, parseRowsPart(part, podOfRow)) : undefined;
+    return list === undefined ? [] : [[name.slice("pods:".length), list] as const];
+  });
   return {
-    nodes: parts.get("nodes")?.state === 0 ? rows("nodes").map(nodeOfRow) : [],
+    nodes,
     endpoints: {
-      addresses: addresses.split(" ").filter(Boolean),
-      ports: Object.fromEntries(
-        ports
-          .split(" ")
-          .filter(Boolean)
-          .map((pair) => [pair.split("=")[0] ?? "", Number(pair.split("=")[1])]),
-      ),
+      addresses: subsets.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
+      ports: Object.fromEntries(subsets.flatMap(({ ports }) => ports.map(({ name, port }) => [name, port]))),
     },
-    controllers: leasesFrom(leaseRows(parts)),
-    pods: Object.fromEntries(
-      [...parts.keys()]
-        .filter((name) => name.startsWith("pods:") && parts.get(name)?.state === 0)
-        .map((name) => [name.slice(5), rows(name).map(podOfRow)]),
-    ),
-    unknown,
+    controllers: leasesFrom(parts),
+    pods: Object.fromEntries(pods),
+    unknown: [...unknown, ...required.filter((name) => !parts.has(name)).map((name) => `${name}: no answer`)],
   };
 }
 
-function nodeOfRow(row: readonly string[]): ClusterNode {
-  const [
-    name = "",
-    unschedulable,
-    ready,
-    addresses,
-    created = "",
-    labels = "",
-    all,
-    machine = "",
-    taints,
-    returned = "",
-  ] = row;
+function nodeOfRow(row: URLSearchParams): ClusterNode {
+  const [addresses, machine, returned] = [fieldWords(row, "address"), row.get("machine"), row.get("returned")];
   return {
-    name,
-    unschedulable: unschedulable === "true",
-    ready: ready === "True",
-    ...(addresses !== undefined && {
-      address: addresses.split(" ")[0] ?? "",
-      master: masterLabel.test(labels),
-      created: Math.floor(Date.parse(created) / 1000) || 0,
-    }),
-    ...(all === undefined ? {} : { addresses: all.split(" ").filter(Boolean) }),
-    ...(machine === "" ? {} : { machine }),
-    ...(taints !== undefined && { marks: readNodeMarks(labels, taints) }),
-    ...(returned !== "" && { returned }),
+    name: row.get("name") ?? "",
+    unschedulable: row.get("cordoned") === "true",
+    ready: hasCondition(row, "Ready True "),
+    address: addresses.find(([type]) => type === "InternalIP")?.[1] ?? "",
+    master: row.getAll("label").some((label) => masterLabel.test(label)),
+    created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
+    addresses: addresses.flatMap((words) => words.slice(1)).filter(Boolean),
+    ...(machine ? { machine } : {}),
+    marks: readNodeMarks(row),
+    ...(returned ? { returned } : {}),
   };
 }
 
-function podOfRow(row: readonly string[]): PodFacts {
-  const [namespace = "", name = "", owner = "", mirror = "", local = "", phase = "", uid = "", controller = ""] = row;
-  return { namespace, name, uid, owner, controller, mirror: mirror !== "", localData: local !== "", phase };
-}
-
-/** None where the annotations could not be asked: a lease that somebody holds would look free. */
-function leaseRows(parts: ReadonlyMap<string, OutputPart>): string[] {
-  if (parts.get("leaders")?.state !== 0) return [];
-  // 3.11 has no such objects
-  const leases = parts.get("leases")?.state === 0 ? partLines(parts.get("leases")) : [];
-  return [...partLines(parts.get("leaders")), ...leases];
-}
-
-/** The controllers' leases from an answer that has them; empty when that could not be told. */
-export const renewalsIn = (parts: ReadonlyMap<string, OutputPart>): Renewals => renewalsFrom(leaseRows(parts));
+const podOfRow = (row: URLSearchParams): PodFacts => ({
+  ...parsePodIdentity(row),
+  uid: row.get("uid") ?? "",
+  mirror: Boolean(row.get("mirror")),
+  localData: row.has("emptyDir"),
+  phase: row.get("phase") ?? "",
+});
 
 /** The same for all pods of one controller. */
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>

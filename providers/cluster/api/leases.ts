@@ -2,8 +2,12 @@
  * Which host leads the controllers. 3.11 has three leases, as annotations of ConfigMaps; other releases have fewer of
  * them, as annotations of Endpoints or as Lease objects. An upgrade leaves the old ones behind.
  */
+import { z } from "zod";
 import { mayBeSameHost } from "../../formats/addresses.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
+import type { OutputPart } from "../host/framed-output.ts";
+import { parseJsonAs, parseJsonPart, stringOrEmpty } from "./json.ts";
+import { parseRowsPart } from "./rows.ts";
 
 /** Lease → the host that holds it, as it calls itself. */
 export type Leases = Readonly<Record<string, string>>;
@@ -23,14 +27,26 @@ export interface Renewal {
 /** Lease → who renewed it last, and when. */
 export type Renewals = Readonly<Record<string, Renewal>>;
 
-/** @param rows `name|holder|renewal time` or `name|JSON annotation`; a lease may come more than once */
-export function renewalsFrom(rows: readonly string[]): Renewals {
-  const parsed = rows.map((row) => {
-    const [name = "", ...rest] = row.split("|");
-    const record = rest.join("|");
-    const inJson = (key: string) => new RegExp(`"${key}":"([^"]*)"`).exec(record)?.[1] ?? "";
-    const [holder = "", renewed = ""] = record.startsWith("{") ? [inJson("holderIdentity"), inJson("renewTime")] : rest;
-    return { name, holder: holderHost(holder), renewed, at: Date.parse(renewed) / 1000 || undefined };
+/** The spec of a Lease object, or the JSON in a leader annotation. */
+const recordSchema = z.object({ holderIdentity: stringOrEmpty, renewTime: stringOrEmpty });
+
+export const leaseListSchema = z.object({
+  items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: recordSchema.prefault({}) })),
+});
+
+/** Parses the output of `askLeases`. The result is empty if that is incomplete, since a held lease would look free. */
+export function renewalsIn(parts: ReadonlyMap<string, OutputPart>): Renewals {
+  const annotated = parseRowsPart(parts.get("leaders"), (row) => ({
+    metadata: { name: row.get("name") ?? "" },
+    spec: parseJsonAs(row.get("leader") ?? "", recordSchema),
+  }));
+  // 3.11 has no Lease objects, so the annotations are still used if this query fails.
+  const objects =
+    parts.get("leases")?.state === 0 ? parseJsonPart(parts.get("leases"), leaseListSchema) : { items: [] };
+  if ("unknown" in annotated || "unknown" in objects) return {};
+  const parsed = [...annotated, ...objects.items].map(({ metadata: { name }, spec }) => {
+    const { holderIdentity = "", renewTime: renewed = "" } = spec ?? {};
+    return { name, holder: holderHost(holderIdentity), renewed, at: Date.parse(renewed) / 1000 || undefined };
   });
   const held = parsed.filter(({ name, holder }) => leaseNames.includes(name) && holder !== "");
   const last = Math.max(...held.map(({ at = 0 }) => at));
@@ -43,9 +59,8 @@ export function renewalsFrom(rows: readonly string[]): Renewals {
   );
 }
 
-/** @param rows as `renewalsFrom` has them */
-export const leasesFrom = (rows: readonly string[]): Leases =>
-  Object.fromEntries(Object.entries(renewalsFrom(rows)).map(([name, { holder }]) => [name, holder]));
+export const leasesFrom = (parts: ReadonlyMap<string, OutputPart>): Leases =>
+  Object.fromEntries(Object.entries(renewalsIn(parts)).map(([name, { holder }]) => [name, holder]));
 
 const uuid = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /** `master-<host>-<address>-<8 characters>`. */

@@ -1,5 +1,6 @@
 /** The labels and taints of a Node, which are lost when it is deleted. */
 import { z } from "zod";
+import { fieldWords } from "./rows.ts";
 
 const keyPattern = String.raw`[A-Za-z0-9][\w./-]{0,316}`;
 const valuePattern = String.raw`[\w.-]{0,63}`;
@@ -19,23 +20,13 @@ export type NodeMarks = z.infer<typeof nodeMarksSchema>;
 /** Set on the Node of a master that came back, to the time of its retirement: its marks are put back only once. */
 export const returnedAnnotation = "openshift-masters/returned";
 
-/** From what `oc` prints of `.metadata.labels` and `.spec.taints`: 3.11 as `map[a:b c:d]`, later ones as JSON. */
-export function readNodeMarks(labels: string, taints: string): NodeMarks {
-  const each = taints.split(/map\[|\{/).map((taint) => new Map(pairsIn(taint)));
-  return {
-    labels: pairsIn(labels.replace(/^map\[/, ""))
-      .map((pair) => pair.join("="))
-      .filter((label) => labelForm.test(label))
-      .toSorted(),
-    taints: each
-      .map((taint) => `${taint.get("key") ?? ""}=${taint.get("value") ?? ""}:${taint.get("effect") ?? ""}`)
-      .filter((taint) => taintForm.test(taint) && !ownTaint.test(taint)),
-  };
-}
-
-const pairsIn = (text: string): [string, string][] =>
-  text
-    .replaceAll('"', "")
-    .split(/[\s,{}[\]]+/)
-    .map((pair) => pair.split(":"))
-    .flatMap(([key = "", value]) => (value === undefined ? [] : [[key, value]]));
+/** Reads the labels and taints of a `nodeBaseRow`. */
+export const readNodeMarks = (row: URLSearchParams): NodeMarks => ({
+  labels: fieldWords(row, "label")
+    .map((words) => words.join("="))
+    .filter((label) => labelForm.test(label))
+    .toSorted(),
+  taints: fieldWords(row, "taint")
+    .map(([key, value, effect]) => `${key}=${value}:${effect}`)
+    .filter((taint) => taintForm.test(taint) && !ownTaint.test(taint)),
+});

@@ -1,11 +1,11 @@
 /** What is asked of the cluster for the proof, and what it answers. */
-import { escapeControls, quote } from "../../formats/text/quote.ts";
-import { summarizePart, partLines } from "../host/facts.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
-import { renewalsIn } from "./facts.ts";
-import type { Renewals } from "./leases.ts";
+import { parseJsonPart } from "./json.ts";
+import { type Renewals, leaseListSchema, renewalsIn } from "./leases.ts";
 import { clusterShell } from "./oc-environment.ts";
 import { askLeases, leasesShell } from "./probe.ts";
+import { parsePodIdentity, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
 export interface NodeBeat {
   /** As the cluster calls it. */
@@ -36,51 +36,60 @@ export interface ProofFacts {
   readonly unknown: readonly string[];
 }
 
-const conditionField = (type: string, field: string): string =>
-  `{.status.conditions[?(@.type=="${type}")].${field}}{"|"}`;
-const ownerField = (field: string): string => `{.metadata.ownerReferences[?(@.controller)].${field}}{"|"}`;
-const itemRows = (fields: string): string => quote(`jsonpath={range .items[*]}${fields}{"\\n"}{end}`);
+const { word, field, within, each, objectName, owner } = rowTemplate;
+
+const conditionFields = (type: string, ...names: readonly string[]): string =>
+  each(".conditions", `{{if eq .type "${type}"}}${names.map((name) => field(name, word(`.${name}`))).join("")}{{end}}`);
+
+const nodeRow =
+  within(".metadata", objectName) +
+  within(".status", conditionFields("Ready", "status", "lastHeartbeatTime", "message"));
+
+const pendingRow =
+  within(".metadata", objectName + owner) +
+  within(".status", conditionFields("PodScheduled", "status", "message")) +
+  within(".status", each(".containerStatuses", within(".state .waiting .reason", field("waiting", word(".")))));
 
 /** The API picks the Pending pods out of thousands. Later releases keep a Node's heartbeat in a lease. */
 export const proofProbe = (): string =>
   withFramedOutput(`${clusterShell}
-checked nodes o get nodes -o ${itemRows(`{.metadata.name}{"|"}${conditionField("Ready", "status")}${conditionField("Ready", "lastHeartbeatTime")}${conditionField("Ready", "message")}`)}
+checked nodes o get nodes -o ${rowsFormat(nodeRow)}
 ${leasesShell}
-checked beats get_leases -n kube-node-lease -o ${itemRows('{.metadata.name}{"|"}{.spec.renewTime}')}
-checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${itemRows(
-    `{.metadata.namespace}{"|"}{.metadata.name}{"|"}${ownerField("kind")}${ownerField("name")}${conditionField("PodScheduled", "status")}{.status.containerStatuses[*].state.waiting.reason}{"|"}${conditionField("PodScheduled", "message")}`,
-  )}
+checked beats get_leases -n kube-node-lease -o json
+checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${rowsFormat(pendingRow)}
 ${askLeases}`);
 
 export function proofFacts(stdout: string): ProofFacts {
   const parts = parseFramedOutput(stdout);
-  const rowsOf = (name: string) => (parts.get(name)?.state === 0 ? partLines(parts.get(name)) : []);
-  const beats = new Map(rowsOf("beats").map((line) => line.split("|") as [string, string]));
+  const beats = parseJsonPart(parts.get("beats"), leaseListSchema);
+  const renewTimes = new Map(
+    "unknown" in beats ? [] : beats.items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]),
+  );
+  const nodes = parseRowsPart(parts.get("nodes"), (row): NodeBeat => {
+    const name = row.get("name") ?? "";
+    const times = [row.get("lastHeartbeatTime"), renewTimes.get(name)].map((time) => Date.parse(time ?? "") || 0);
+    return {
+      name,
+      ready: row.get("status") === "True",
+      heard: Math.max(...times),
+      message: asPhrase(row.get("message")),
+    };
+  });
+  const pending = parseRowsPart(parts.get("pending"), (row): PendingPod => {
+    const placed = row.get("status") === "True";
+    const reason = placed ? [...new Set(row.getAll("waiting"))].join(", ") : row.get("message");
+    return { ...parsePodIdentity(row), placed, reason: asPhrase(reason) };
+  });
   return {
-    nodes: rowsOf("nodes").map((line) => {
-      const [name = "", status, heartbeat = "", ...message] = line.split("|");
-      const heard = Math.max(Date.parse(heartbeat) || 0, Date.parse(beats.get(name) ?? "") || 0);
-      return { name, ready: status === "True", heard, message: asPhrase(message) };
-    }),
+    nodes: "unknown" in nodes ? [] : nodes,
     leases: renewalsIn(parts),
-    pending: rowsOf("pending").map((line) => {
-      const [namespace = "", name = "", kind = "", controller = "", scheduled = "", waiting = "", ...why] =
-        line.split("|");
-      const placed = scheduled === "True";
-      const reason = placed ? asPhrase([[...new Set(waiting.split(" "))].join(", ")]) : asPhrase(why);
-      return { namespace, name, owner: kind, controller, placed, reason };
-    }),
-    unknown: ["nodes", "pending"]
-      .filter((name) => parts.get(name)?.state !== 0)
-      .map((name) => `${name}: ${summarizePart(parts.get(name))}`),
+    pending: "unknown" in pending ? [] : pending,
+    unknown: Object.entries({ nodes, pending }).flatMap(([name, list]) =>
+      "unknown" in list ? [`${name}: ${list.unknown}`] : [],
+    ),
   };
 }
 
-/** A message as part of a sentence: without a full stop or a field separator at its end. */
-const asPhrase = (message: readonly string[]): string =>
-  escapeControls(
-    message
-      .join("|")
-      .replace(/[\s.|]+$/, "")
-      .slice(0, 300),
-  );
+/** Removes the final full stop, so that the message can be part of a sentence. */
+const asPhrase = (message: string | null): string =>
+  escapeControls((message ?? "").replace(/[\s.]+$/, "").slice(0, 300));

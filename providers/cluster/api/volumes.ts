@@ -2,7 +2,8 @@
 import { z } from "zod";
 import { addressOfInput } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { type Labels, type Requirement, meetsRequirement } from "./disruption-budgets.ts";
+import { type Labels, type Requirement, meetsRequirement, requirementSchema } from "./disruption-budgets.ts";
+import { parseJsonAs } from "./json.ts";
 import { fieldWords, rowTemplate } from "./rows.ts";
 
 /** A Node must meet all requirements of one term. No terms: any Node. */
@@ -166,7 +167,6 @@ export function parseVolumeRow(row: URLSearchParams): PersistentVolume {
   };
 }
 
-const requirementSchema = z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) });
 const alphaAffinitySchema = z.object({
   requiredDuringSchedulingIgnoredDuringExecution: z.object({
     nodeSelectorTerms: z.array(z.object({ matchExpressions: z.array(requirementSchema) })),
@@ -175,14 +175,7 @@ const alphaAffinitySchema = z.object({
 
 /** Local volumes from before OpenShift 3.10 have their affinity in an annotation. */
 function parseAlphaAffinity(json: string): NodeTerms {
-  if (json === "") return [];
-  try {
-    const { nodeSelectorTerms } = alphaAffinitySchema.parse(
-      JSON.parse(json),
-    ).requiredDuringSchedulingIgnoredDuringExecution;
-    return nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions);
-  } catch {
-    // the volume is then reported as one whose host is unknown
-    return [];
-  }
+  // If the annotation is malformed, the volume is reported as one whose host is unknown.
+  const required = parseJsonAs(json, alphaAffinitySchema)?.requiredDuringSchedulingIgnoredDuringExecution;
+  return required?.nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions) ?? [];
 }

@@ -113,5 +113,5 @@ export async function queryOutput(
   what: string,
   deadline: number,
 ): Promise<string> {
-  return (await remoteHostOf(context, host).ask(script, { what, deadline, ok: "any" })).stdout;
+  return (await remoteHostOf(context, host).ask(script, { what, deadline, limit: 2 ** 24, ok: "any" })).stdout;
 }

@@ -2,8 +2,7 @@
 import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
-import { renewalsIn } from "../../cluster/api/facts.ts";
-import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
+import { type WatchedLeases, renewalsIn, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
 import {

@@ -22,15 +22,20 @@ const kindsByVersion: Readonly<Record<string, readonly string[]>> = {
   "certificates.k8s.io/v1": ["CertificateSigningRequest"],
   "apps/v1": ["ReplicaSet", "StatefulSet"],
   "batch/v1": ["Job"],
+  "policy/v1beta1": ["PodDisruptionBudget"],
+  "coordination.k8s.io/v1": ["Lease"],
   "network.openshift.io/v1": ["HostSubnet", "NetNamespace"],
 };
 
 const pluralOf = (kind: string): string => kind.toLowerCase().replace(/s?$/, "s");
 
 function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, object> {
-  const versions = Object.entries(kindsByVersion).filter(([version]) => hasSdn || !version.startsWith("network"));
+  const hasLeases = objects.some(({ kind }) => kind === "Lease");
+  const versions = Object.entries(kindsByVersion).filter(
+    ([version]) => (hasSdn || !version.startsWith("network")) && (hasLeases || !version.startsWith("coordination")),
+  );
   const groups = versions.slice(1).map(([groupVersion]) => {
-    const version = { groupVersion, version: "v1" };
+    const version = { groupVersion, version: groupVersion.split("/")[1] };
     return { name: groupVersion.split("/")[0], versions: [version], preferredVersion: version };
   });
   const answers = new Map<string, object>([
@@ -60,6 +65,15 @@ function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, 
   return answers;
 }
 
+/** Applies a field selector of the form `spec.nodeName=x` or `status.phase=x` to a list. */
+function selected(answer: object | undefined, query: string): object | undefined {
+  const [, key, value] = /^\w+\.(\w+)=([^,]*)$/.exec(new URLSearchParams(query).get("fieldSelector") ?? "") ?? [];
+  if (key === undefined || answer === undefined || !("items" in answer)) return answer;
+  const matches = ({ spec, status }: ApiObject): boolean =>
+    new Map(Object.entries({ ...spec, ...status })).get(key) === value;
+  return { ...answer, items: (answer.items as ApiObject[]).filter(matches) };
+}
+
 export interface FakeApiOptions {
   /** Whether the server has the API group of OpenShift SDN. Default: true. */
   readonly hasSdn?: boolean;
@@ -74,8 +88,8 @@ export async function withFakeApi<T>(
 ): Promise<T> {
   const answers = answersOf(objects, hasSdn);
   const server = createServer((request, response) => {
-    const [path = ""] = (request.url ?? "").split("?");
-    const answer = path === failing ? undefined : answers.get(path);
+    const [path = "", query = ""] = (request.url ?? "").split("?");
+    const answer = path === failing ? undefined : selected(answers.get(path), query);
     const failure = path === failing ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
     response.writeHead(answer ? 200 : failure.code, { "content-type": "application/json" });
     response.end(JSON.stringify(answer ?? { kind: "Status", apiVersion: "v1", status: "Failure", ...failure }));

@@ -1,7 +1,4 @@
-/**
- * What oc answers about budgets, literally as kubectl 1.24 printed it (1.11 knows the same templates), and what a
- * budget selects.
- */
+/** How the output of `budgetProbe` is parsed, and which pods a PDB selects. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -12,30 +9,39 @@ import {
   budgetProbe,
   selectsPod,
 } from "../../../providers/cluster/api/disruption-budgets.ts";
+import { jsonPart, rowOf, rowsPart } from "../../support/oc-output.ts";
 import { probed } from "../../support/world.ts";
 
 const [node, other] = ["master-3.example.com", "master-2.example.com"];
-const budgetsText = [
-  "budget|demo|web|policy/v1|0|2|2|2|2|<no value>|selector|app=web,|",
-  "budget|demo|expr|policy/v1|0|0|0|0|<no value>|50%|selector||app:In:web,a%7Cb%0Ac%3B%2C%3A%3D,;x:Exists:;",
-  "budget|demo|empty|policy/v1|1000000|1|1|2|0|<no value>|selector||",
-  "budget|demo|null|policy/v1|<no value>|<no value>|<no value>|<no value>|<no value>|0|||",
-  "end",
-  "",
-].join("\n");
-const podsText = [
-  "pod|demo|web-0||app=web,tier=a+b%7Cc,",
-  "pod|demo|web-1|ending|app=web,",
-  "pod|kube-system|bare||",
-  "end",
-  "",
-].join("\n");
+const pdb = (name: string, spec: object, more: object = {}) => ({
+  apiVersion: "policy/v1",
+  metadata: { namespace: "demo", name },
+  spec,
+  ...more,
+});
+const listOf = (...items: object[]): string => jsonPart({ items })[0];
+const matchExpressions = [
+  { key: "app", operator: "In", values: ["web", "a|b\nc;,:="] },
+  { key: "x", operator: "Exists" },
+];
+const status = { disruptionsAllowed: 0, currentHealthy: 2, desiredHealthy: 2, expectedPods: 2 };
+const budgetsText = listOf(
+  pdb("web", { minAvailable: 2, selector: { matchLabels: { app: "web" } } }, { status }),
+  pdb("expr", { maxUnavailable: "50%", selector: { matchExpressions } }),
+  pdb("empty", { minAvailable: 0, selector: {} }),
+  pdb("null", { maxUnavailable: 0 }),
+);
+const [podsText] = rowsPart(
+  rowOf({ namespace: "demo", name: "web-0", ending: "", label: ["app web", "tier a|c"] }),
+  rowOf({ namespace: "demo", name: "web-1", ending: "2026-01-01T00:00:00Z", label: "app web" }),
+  rowOf({ namespace: "kube-system", name: "bare" }),
+);
 const answer = (budgets = budgetsText, pods = podsText, exit = 0): string =>
   probed({ budgets: [budgets, exit], [`pods:${node}`]: [pods, exit] });
 const facts = (found: ReturnType<typeof budgetFacts>): PdbFacts =>
   "unknown" in found ? assert.fail(found.unknown) : found;
 const read = (budgets?: string, pods?: string): PdbFacts => facts(budgetFacts(answer(budgets, pods), [node]));
-const line = (fields: string): Pdb => read(`${fields}\nend\n`).budgets[0] ?? assert.fail("no budget");
+const parsed = (item: object): Pdb => read(listOf(item)).budgets[0] ?? assert.fail("no budget");
 
 describe("what is read", () => {
   it("of a budget: its numbers, what it wants, and its selector", () => {
@@ -65,12 +71,12 @@ describe("what is read", () => {
     );
   });
   it("an empty selector selects everything from policy/v1 on, nothing in policy/v1beta1", () => {
-    const of = (version: string) => line(`budget|demo|all|${version}|0|0|0|0|1|<no value>|selector||`);
+    const of = (apiVersion: string | undefined) => parsed(pdb("all", { selector: {} }, { apiVersion }));
     const pod = { namespace: "demo" };
     for (const [version, all] of [
       ["policy/v1", true],
       ["policy/v1beta1", false],
-      ["<no value>", true],
+      [undefined, true],
     ] as const) {
       assert.equal(of(version).empty, true);
       assert.equal(selectsPod(of(version), pod, new Map([["a", "b"]])), all, version);
@@ -89,7 +95,7 @@ describe("what is read", () => {
               {
                 labels: new Map([
                   ["app", "web"],
-                  ["tier", "a b|c"],
+                  ["tier", "a|c"],
                 ]),
                 ending: false,
               },
@@ -102,21 +108,22 @@ describe("what is read", () => {
     );
   });
   it("of Jobs: those that are not over, where somebody asked", () => {
-    const rows = ["done|Complete,", "bad|Failed,", "going|", "held|Suspended,"].map((job) => `job|demo|${job}\n`);
-    const asked = probed({ budgets: ["end\n", 0], [`pods:${node}`]: ["end\n", 0], jobs: [`${rows.join("")}end\n`, 0] });
+    const conditions = { done: "Complete True ", bad: "Failed True ", going: "Failed False ", held: "Suspended True " };
+    const rows = Object.entries(conditions).map(([name, is]) => rowOf({ namespace: "demo", name, is }));
+    const asked = probed({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: rowsPart(...rows) });
     assert.deepEqual(facts(budgetFacts(asked, [node])).jobs, new Set(["demo/going", "demo/held"]));
     assert.equal(read().jobs, undefined);
-    const none = probed({ budgets: ["end\n", 0], [`pods:${node}`]: ["end\n", 0], jobs: ["Forbidden\n", 1] });
+    const none = probed({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
     assert.deepEqual(budgetFacts(none, [node]), { unknown: "jobs: Forbidden" });
   });
   it("no budgets and no pods", () =>
-    assert.deepEqual(read("end\n", "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
+    assert.deepEqual(read(listOf(), "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
   it("a warning in front of the answer is none of it", () => {
-    const warned = `Warning: policy/v1beta1 PodDisruptionBudget is deprecated in v1.21+, unavailable in v1.25+\n${budgetsText}`;
+    const warned = `Warning: policy/v1beta1 PodDisruptionBudget is deprecated in v1.21+, unavailable in v1.25+\n${budgetsText}Warning: {another}\n`;
     assert.deepEqual(read(warned), read());
   });
   it("names that a terminal would take for orders stay data", () =>
-    assert.equal(line("budget|demo|%1B%5B2J|policy/v1|0|0|0|0|1|<no value>|selector|a=b,|").name, "\x1b[2J"));
+    assert.equal(parsed(pdb("\x1b[2J", {})).name, "\x1b[2J"));
 });
 
 describe("what is not understood is not known", () => {
@@ -128,19 +135,16 @@ describe("what is not understood is not known", () => {
       /^budgets: error: You must be logged in\\x07$/,
     ],
     ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^budgets: the answer was cut off$/],
-    ["a budget with a field too few", answer("budget|demo|web\nend\n"), /^budgets: the answer is not understood$/],
-    ["a number that is none", answer("budget|a|b|policy/v1|-1|0|0|0|1|1|selector|a=b,|\nend\n"), /not understood/],
-    [
-      "a number without end",
-      answer(`budget|a|b|policy/v1|${"9".repeat(40)}|0|0|0|1|1|selector|a=b,|\nend\n`),
-      /not understood/,
-    ],
-    ["a label without a value", answer("budget|a|b|policy/v1|1|0|0|0|1|1|selector|a,|\nend\n"), /not understood/],
-    ["labels that do not end", answer("budget|a|b|policy/v1|1|0|0|0|1|1|selector|a=b|\nend\n"), /not understood/],
-    ["an encoding that is none", answer("budget|a|%zz|policy/v1|1|0|0|0|1|1|selector|a=b,|\nend\n"), /not understood/],
+    ["a PDB without a name", answer(listOf({ spec: {} })), /^budgets: the answer is not understood$/],
+    ["JSON that is not a list", answer(jsonPart({ kind: "Status" })[0]), /not understood/],
+    ["a warning inside the JSON", answer(budgetsText.replace("\n", "\nWarning: x\n")), /not understood/],
+    ["a negative count", answer(listOf(pdb("b", {}, { status: { disruptionsAllowed: -1 } }))), /not understood/],
+    ["a count that is too large", answer(listOf(pdb("b", {}, { status: { expectedPods: 1e40 } }))), /not understood/],
+    ["a label without a value", answer(listOf(pdb("b", { selector: { matchLabels: { a: null } } }))), /not understood/],
+    ["an error after a part of the list", answer(`${budgetsText}error: gone\n`, "", 1), /^budgets: error: gone$/],
     [
       "pods that were cut off",
-      answer(budgetsText, "pod|a|b||x=y,\n"),
+      answer(budgetsText, rowOf({ name: "b" })),
       /^pods of master-3\.example\.com: the answer was cut off$/,
     ],
   ];
@@ -153,8 +157,8 @@ describe("what is not understood is not known", () => {
     assert.deepEqual(budgetFacts(answer(), [node, other]), { unknown: `pods of ${other}: no answer` }));
   it("no answer makes it throw", () =>
     fc.assert(
-      fc.property(fc.string(), fc.string(), (budgets, pods) => {
-        budgetFacts(answer(`budget|${budgets}\nend\n`, `pod|${pods}\nend\n`), [node]);
+      fc.property(fc.json(), fc.string(), (budgets, pods) => {
+        budgetFacts(answer(`{\n"items": [${budgets}]\n}\n`, `row&${pods}\nend\n`), [node]);
       }),
     ));
 });
@@ -164,33 +168,38 @@ describe("what a budget selects", () => {
     ["app", "web"],
     ["tier", "front"],
   ]);
-  const of = (selector: string, requirements = ""): Pdb =>
-    line(`budget|demo|web|policy/v1beta1|1|1|1|1|1|<no value>|selector|${selector}|${requirements}`);
-  const cases: [selector: string, requirements: string, expected: boolean][] = [
-    ["app=web,", "", true],
-    ["app=web,tier=front,", "", true],
-    ["app=web,tier=back,", "", false],
-    ["app=we,", "", false],
-    ["owner=web,", "", false],
-    ["", "app:In:api,web,;", true],
-    ["", "app:In:api,;", false],
-    ["", "zone:In:a,;", false],
-    ["", "app:NotIn:api,;", true],
-    ["", "app:NotIn:web,;", false],
-    ["", "zone:NotIn:a,;", true],
-    ["", "tier:Exists:;", true],
-    ["", "zone:Exists:;", false],
-    ["", "zone:DoesNotExist:;", true],
-    ["", "tier:DoesNotExist:;", false],
-    ["app=web,", "tier:DoesNotExist:;", false],
-    ["", "tier:Exists:;zone:DoesNotExist:;", true],
-    // such a selector is invalid, and the eviction API passes it over
-    ["", "tier:Likes:front,;", false],
-    // policy/v1's word for an empty selector that was written in policy/v1beta1
-    ["", "pdb.kubernetes.io%2Fdeprecated-v1beta1-empty-selector-match:Exists:;", false],
+  /** @param rules each as `key operator value…` */
+  function of(matchLabels: object, rules: readonly string[]): Pdb {
+    const matchExpressions = rules
+      .map((rule) => rule.split(" "))
+      .map(([key, operator, ...values]) => ({ key, operator, values }));
+    return parsed(pdb("web", { selector: { matchLabels, matchExpressions } }, { apiVersion: "policy/v1beta1" }));
+  }
+  const cases: [selector: object, requirements: string[], expected: boolean][] = [
+    [{ app: "web" }, [], true],
+    [{ app: "web", tier: "front" }, [], true],
+    [{ app: "web", tier: "back" }, [], false],
+    [{ app: "we" }, [], false],
+    [{ owner: "web" }, [], false],
+    [{}, ["app In api web"], true],
+    [{}, ["app In api"], false],
+    [{}, ["zone In a"], false],
+    [{}, ["app NotIn api"], true],
+    [{}, ["app NotIn web"], false],
+    [{}, ["zone NotIn a"], true],
+    [{}, ["tier Exists"], true],
+    [{}, ["zone Exists"], false],
+    [{}, ["zone DoesNotExist"], true],
+    [{}, ["tier DoesNotExist"], false],
+    [{ app: "web" }, ["tier DoesNotExist"], false],
+    [{}, ["tier Exists", "zone DoesNotExist"], true],
+    // This selector is invalid, and the eviction API ignores it.
+    [{}, ["tier Likes front"], false],
+    // This is how policy/v1 shows an empty selector that was written in policy/v1beta1.
+    [{}, ["pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match Exists"], false],
   ];
   for (const [selector, requirements, expected] of cases)
-    it(`${selector}${requirements} ${expected ? "does" : "does not"}`, () => {
+    it(`${JSON.stringify(selector)} [${requirements.join(", ")}] ${expected ? "selects" : "does not select"} the pod`, () => {
       assert.equal(selectsPod(of(selector, requirements), { namespace: "demo" }, labels), expected);
       assert.equal(selectsPod(of(selector, requirements), { namespace: "other" }, labels), false);
     });

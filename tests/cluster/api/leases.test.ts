@@ -2,11 +2,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { leaseHolders, describeRemainingLeader, leasesFrom } from "../../../providers/cluster/api/leases.ts";
+import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
+import { leaderRowOf, leasesPart, rowOf, rowsPart } from "../../support/oc-output.ts";
+import { type Given, probed } from "../../support/world.ts";
 
 const [openshift, manager, scheduler] = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 const uuid = "5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0";
-const annotated = (lease: string, holder: string, renewTime?: string): string =>
-  `${lease}|${JSON.stringify({ holderIdentity: holder, leaseDurationSeconds: 15, ...(renewTime && { renewTime }) })}`;
+const holders = (rows: readonly string[], leases: Given = leasesPart({})) =>
+  leasesFrom(parseFramedOutput(probed({ leaders: rowsPart(...rows), leases })));
 
 describe("who holds a lease", () => {
   const cases: [what: string, identity: string, host: string][] = [
@@ -20,21 +23,29 @@ describe("who holds a lease", () => {
   ];
   for (const [what, identity, host] of cases)
     it(what, () => {
-      assert.deepEqual(leasesFrom([`${scheduler}|${identity}|2026-01-01T00:00:00.000000Z`]), { [scheduler]: host });
-      if (!identity.includes("\x1b")) assert.deepEqual(leasesFrom([annotated(manager, identity)]), { [manager]: host });
+      assert.deepEqual(holders([], leasesPart({ [scheduler]: { holderIdentity: identity } })), { [scheduler]: host });
+      assert.deepEqual(holders([leaderRowOf(manager, identity)]), { [manager]: host });
     });
   it("nobody: none is told, none is held, and those of others are no matter", () =>
-    assert.deepEqual(leasesFrom([`${openshift}|`, annotated(manager, ""), annotated("cluster-autoscaler", "m1")]), {}));
+    assert.deepEqual(
+      holders([rowOf({ name: openshift }), leaderRowOf(manager, ""), leaderRowOf("cluster-autoscaler", "m1")]),
+      {},
+    ));
   it("told twice: the one that was renewed last", () => {
     const [old, fresh] = ["2026-01-01T00:00:00Z", "2026-01-01T00:00:07Z"];
-    const rows = [annotated(manager, "m1", old), annotated(manager, "m2", fresh), annotated(manager, "m3")];
-    assert.deepEqual(leasesFrom(rows), { [manager]: "m2" });
+    const rows = [leaderRowOf(manager, "m1", old), leaderRowOf(manager, "m2", fresh), leaderRowOf(manager, "m3")];
+    assert.deepEqual(holders(rows), { [manager]: "m2" });
   });
   it("one that an upgrade left behind is nobody's", () => {
-    const rows = [annotated(manager, "m3", "2024-05-01T00:00:00Z"), annotated(openshift, "m1", "2026-01-01T00:00:00Z")];
-    assert.deepEqual(leasesFrom(rows), { [openshift]: "m1" });
-    assert.deepEqual(leasesFrom(rows.slice(0, 1)), { [manager]: "m3" });
+    const rows = [
+      leaderRowOf(manager, "m3", "2024-05-01T00:00:00Z"),
+      leaderRowOf(openshift, "m1", "2026-01-01T00:00:00Z"),
+    ];
+    assert.deepEqual(holders(rows), { [openshift]: "m1" });
+    assert.deepEqual(holders(rows.slice(0, 1)), { [manager]: "m3" });
   });
+  it("is unknown for all leases if the list of Lease objects was cut off", () =>
+    assert.deepEqual(holders([leaderRowOf(manager, "m1")], ['{\n    "items": [\n', 0]), {}));
 });
 
 describe("whether a host still leads", () => {

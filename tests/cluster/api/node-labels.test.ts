@@ -1,21 +1,19 @@
-/** A Node's labels and taints, as the `oc` of 3.11 and later ones print them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readNodeMarks } from "../../../providers/cluster/api/node-labels.ts";
+import { rowOf } from "../../support/oc-output.ts";
 
-const marks = { labels: ["a.io/role=true", "empty="], taints: ["own=yes:NoSchedule", "bare=:NoExecute"] };
+const marksOf = (label: string[], taint: string[]) =>
+  readNodeMarks(new URLSearchParams(rowOf({ label, taint }).trim()));
 
-test("as Go prints them, without the taints that the cluster sets itself", () => {
-  const taints =
-    "[map[value:yes effect:NoSchedule key:own timeAdded:<nil>] map[effect:NoExecute key:bare timeAdded:2026-01-01T10:00:00Z] map[effect:NoSchedule key:node.kubernetes.io/unschedulable]]";
-  assert.deepEqual(readNodeMarks("map[empty: a.io/role:true]", taints), marks);
+test("reads labels and taints, without the taints that the cluster sets itself", () => {
+  const taints = ["own yes NoSchedule", "bare  NoExecute", "node.kubernetes.io/unschedulable  NoSchedule"];
+  assert.deepEqual(marksOf(["empty ", "a.io/role true"], taints), {
+    labels: ["a.io/role=true", "empty="],
+    taints: ["own=yes:NoSchedule", "bare=:NoExecute"],
+  });
 });
 
-test("as JSON", () => {
-  const taints = '[{"effect":"NoSchedule","key":"own","value":"yes"},{"effect":"NoExecute","key":"bare"}]';
-  assert.deepEqual(readNodeMarks('{"a.io/role":"true","empty":""}', taints), marks);
-});
-
-test("what could be taken for an option is no label", () => {
-  assert.deepEqual(readNodeMarks("map[--all:true a:$(b)]", ""), { labels: [], taints: [] });
+test("ignores a label that could be taken for an option or a command", () => {
+  assert.deepEqual(marksOf(["--all true", "a $(b)"], []), { labels: [], taints: [] });
 });

@@ -18,6 +18,7 @@ import {
 } from "../../../providers/cluster/host/framed-output.ts";
 import { masterFacts, nodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
+import { jsonPart, leasesPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   type Given,
   authorityFactsAt,
@@ -564,7 +565,13 @@ describe("clusterFacts", () => {
   it("parses a healthy cluster, with the pods of a retiring host", () => {
     const facts = cluster({}, [master(3)]);
     assert.deepEqual(facts.unknown, []);
-    const known = { address: "192.168.55.8", master: true, created: 1_698_832_800 };
+    const known = {
+      address: "192.168.55.8",
+      master: true,
+      created: 1_698_832_800,
+      addresses: ["192.168.55.8"],
+      marks: { labels: ["node-role.kubernetes.io/master=true", "zone=a"], taints: [] },
+    };
     assert.deepEqual(facts.nodes[0], { name: master(0), unschedulable: false, ready: true, ...known });
     assert.equal(facts.nodes[4]?.master, false);
     assert.equal(facts.nodes.length, 5);
@@ -587,13 +594,16 @@ describe("clusterFacts", () => {
   });
   it("parses a cordoned node, a node that is not ready, and a pod with local data", () => {
     const facts = cluster({
-      nodes: ["a|true|True\nb||Unknown\n", 0],
-      "pods:a": ["ns|p|||map[]|Pending|4be1|\n", 0],
+      nodes: rowsPart(readyNodeRow("a", true), rowOf({ name: "b", is: "Ready Unknown " })),
+      "pods:a": rowsPart(podRowOf("ns/p", "", { emptyDir: "", phase: "Pending", uid: "4be1" })),
     });
-    assert.deepEqual(facts.nodes, [
-      { name: "a", unschedulable: true, ready: true },
-      { name: "b", unschedulable: false, ready: false },
-    ]);
+    assert.deepEqual(
+      facts.nodes.map(({ name, unschedulable, ready }) => ({ name, unschedulable, ready })),
+      [
+        { name: "a", unschedulable: true, ready: true },
+        { name: "b", unschedulable: false, ready: false },
+      ],
+    );
     assert.deepEqual(facts.pods["a"], [
       {
         namespace: "ns",
@@ -608,27 +618,29 @@ describe("clusterFacts", () => {
     ]);
   });
   it("recognizes masters by their labels, in the formats of 3.11 and of later versions", () => {
-    const labels: [string, boolean][] = [
-      ["map[beta.kubernetes.io/os:linux node-role.kubernetes.io/master:true]", true],
-      ["map[node-role.kubernetes.io/master:]", true],
-      ['{"a":"b","node-role.kubernetes.io/master":""}', true],
-      ['{"openshift.io/role":"master"}', true],
-      ["map[openshift.io/role:master x:y]", true],
-      ["map[node-role.kubernetes.io/infra:true]", false],
-      ["map[my-node-role.kubernetes.io/master:true]", false],
-      ["", false],
+    const labels: [string[], boolean][] = [
+      [["beta.kubernetes.io/os linux", "node-role.kubernetes.io/master true"], true],
+      [["node-role.kubernetes.io/master "], true],
+      [["node-role.kubernetes.io/control-plane "], true],
+      [["openshift.io/role master", "x y"], true],
+      [["node-role.kubernetes.io/infra true"], false],
+      [["my-node-role.kubernetes.io/master true"], false],
+      [[], false],
     ];
-    for (const [text, is] of labels)
-      assert.equal(cluster({ nodes: [`a||True|10.0.0.1 10.9.0.1||${text}\n`, 0] }).nodes[0]?.master, is, text);
-    const [node] = cluster({ nodes: ["a||True|10.0.0.1 10.9.0.1|soon|map[]\n", 0] }).nodes;
+    for (const [label, is] of labels)
+      assert.equal(cluster({ nodes: rowsPart(rowOf({ name: "a", label })) }).nodes[0]?.master, is, label.join());
+    const address = ["Hostname a", "InternalIP 10.0.0.1", "InternalIP 10.9.0.1"];
+    const [node] = cluster({ nodes: rowsPart(rowOf({ name: "a", address, created: "soon" })) }).nodes;
     assert.deepEqual([node?.address, node?.created], ["10.0.0.1", 0]);
   });
   it("reports the controller leaders only if all leader queries succeeded", () => {
-    const lease = "kube-controller-manager|m2_5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0|2026-01-01T00:00:00.000000Z\n";
+    const leases = leasesPart({
+      "kube-controller-manager": { holderIdentity: "m2_5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0" },
+    });
     const [of, at] = ["kube-controller-manager", "openshift-master-controllers"];
-    assert.deepEqual(cluster({ leases: [lease, 0] }).controllers, { [at]: "master-0.example.com", [of]: "m2" });
-    assert.deepEqual(cluster({ leaders: ["", 0], leases: [lease, 0] }).controllers, { [of]: "m2" });
-    assert.deepEqual(cluster({ leaders: ["Unable to connect\n", 1], leases: [lease, 0] }).controllers, {});
+    assert.deepEqual(cluster({ leases }).controllers, { [at]: "master-0.example.com", [of]: "m2" });
+    assert.deepEqual(cluster({ leaders: rowsPart(), leases }).controllers, { [of]: "m2" });
+    assert.deepEqual(cluster({ leaders: ["Unable to connect\n", 1], leases }).controllers, {});
   });
   it("reports failed queries, except for a lease of an unsupported kind", () => {
     const facts = cluster(
@@ -639,12 +651,17 @@ describe("clusterFacts", () => {
     assert.deepEqual(facts.nodes, []);
   });
   it("handles a missing Endpoints object", () =>
-    assert.deepEqual(cluster({ endpoints: ["", 0] }).endpoints.addresses, []));
+    assert.deepEqual(cluster({ endpoints: jsonPart({ kind: "Endpoints", subsets: null }) }).endpoints.addresses, []));
   it("does not mistake an error for a list of addresses", () =>
     assert.deepEqual(cluster({ endpoints: ["error: You must be logged in\n", 1] }).endpoints.addresses, []));
   it("collects the addresses of every subset", () =>
     assert.deepEqual(
-      cluster({ endpoints: ["10.0.0.1 |https=8443 \n10.0.0.2 |https=8443 \n", 0] }).endpoints.addresses,
+      cluster({
+        endpoints: jsonPart({
+          kind: "Endpoints",
+          subsets: ["10.0.0.1", "10.0.0.2"].map((ip) => ({ addresses: [{ ip }] })),
+        }),
+      }).endpoints.addresses,
       ["10.0.0.1", "10.0.0.2"],
     ));
   it("does not mistake empty output for a cluster without nodes", () => {
@@ -652,7 +669,10 @@ describe("clusterFacts", () => {
     assert.deepEqual(cluster({ endpoints: ["Unable to connect\n", 1] }).unknown, ["endpoints: Unable to connect"]);
   });
   it("accepts a node name such as __proto__", () =>
-    assert.equal(clusterFacts(probed({ "pods:__proto__": ["a|b||||Running\n", 0] })).pods["__proto__"]?.length, 1));
+    assert.equal(
+      clusterFacts(probed({ "pods:__proto__": rowsPart(podRowOf("a/b", "")) })).pods["__proto__"]?.length,
+      1,
+    ));
 });
 
 it("isReachable is true only for collected facts", () => {

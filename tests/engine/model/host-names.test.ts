@@ -56,7 +56,7 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<st
   const staying = hosts(all.filter((n) => !leaving.includes(n)));
   const parts = clusterParts(count, leaving.map(master));
   const nodes = all.reduce(
-    (text, n) => text.replace(`${master(n)}|`, `${node(n)}|`),
+    (text, n) => text.replace(`name=${master(n)}&`, `name=${node(n)}&`),
     (parts["nodes"] as readonly [string, number])[0],
   );
   const world = healthyWorld(count, leaving.map(master));

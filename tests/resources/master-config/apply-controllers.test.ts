@@ -5,6 +5,7 @@ import type { StepContext } from "../../../providers/engine/lifecycle/session.ts
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import { controllersAreLed } from "../../../providers/resources/master-config/apply-restart-api.ts";
 import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { leaderRowOf, rowsPart } from "../../support/oc-output.ts";
 import { master, probed, removalPlanOf } from "../../support/world.ts";
 
 const { change } = removalPlanOf(4, [3]);
@@ -21,11 +22,11 @@ function contextWithLeases(renews: (name: string, now: number) => number): {
     asked += 1;
     const rows = playedLeases.map((name) => {
       const renewTime = new Date(renews(name, (Date.now() - startTime) / 1000) * 1000).toISOString();
-      return `${name}|${JSON.stringify({ holderIdentity: master(0), renewTime })}\n`;
+      return leaderRowOf(name, master(0), renewTime);
     });
     return Promise.resolve({
       code: 0,
-      stdout: probed({ leaders: [rows.join(""), 0], leases: ["none", 1] }),
+      stdout: probed({ leaders: rowsPart(...rows), leases: ["none", 1] }),
       stderr: "",
     });
   };

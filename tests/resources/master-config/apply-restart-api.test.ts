@@ -11,6 +11,7 @@ import { replaceStops } from "../../../providers/remote/host/replace-script.ts";
 import { restartMaster } from "../../../providers/resources/master-config/apply-restart-api.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
 import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { leaderRowOf, rowsPart } from "../../support/oc-output.ts";
 import { master, probed, removalPlanOf } from "../../support/world.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
@@ -84,10 +85,9 @@ class RestartedApi {
       this.listenerAskedAt.push(this.seconds);
       return `${pid}\n`;
     }
-    const lease = JSON.stringify({ holderIdentity: master(0), renewTime: now });
     const leaders = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
     return probed({
-      leaders: [leaders.map((name) => `${name}|${lease}\n`).join(""), 0],
+      leaders: rowsPart(...leaders.map((name) => leaderRowOf(name, master(0), now))),
       leases: ["none", 1],
     });
   }

@@ -6,17 +6,18 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { restoreNode } from "../../../providers/resources/master-return/apply.ts";
 import { withPlayedClock } from "../../support/fake-clock.ts";
+import { jsonPart } from "../../support/oc-output.ts";
 import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
 
 it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async (t) => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
   t.after(() => mock.timers.reset());
-  const other = "row&kind=HostSubnet&name=node-1&ip=10.0.0.201&host=10.0.0.31\n";
-  const answers = [other, `${other}row&kind=HostSubnet&name=${master(3)}&host=10.0.0.21\n`];
+  const other = { kind: "HostSubnet", metadata: { name: "node-1" }, egressIPs: ["10.0.0.201"], hostIP: "10.0.0.31" };
+  const answers = [[other], [other, { kind: "HostSubnet", metadata: { name: master(3) }, hostIP: "10.0.0.21" }]];
   const [sent, said]: [string[], string[]] = [[], []];
   const ask = (_script: string, { what }: CommandOptions) => {
     const parts = what.includes("egress")
-      ? ({ egress: [`${answers.shift() ?? ""}end\n`, 0] } as const)
+      ? { egress: jsonPart({ items: answers.shift() ?? [] }) }
       : clusterParts(4, []);
     return Promise.resolve({ code: 0, stdout: probed(parts) });
   };

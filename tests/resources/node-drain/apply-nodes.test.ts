@@ -16,6 +16,7 @@ import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
 import { workerAddresses, worldWithWorkers } from "../../support/nodes-world.ts";
+import { podRowOf, readyNodeRow, rowsPart } from "../../support/oc-output.ts";
 import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
 
 /** A fake cluster. A drain takes 5 s, or runs until its timeout if the node is in `blocked`. */
@@ -57,11 +58,11 @@ class PlayedNodes {
 
   #cluster(): string {
     const names = Object.keys(workerAddresses);
-    const pods = (name: string): string => (this.drained.has(name) ? "" : `demo|web-${name}|ReplicaSet|||Running\n`);
+    const pods = (name: string): string => (this.drained.has(name) ? "" : podRowOf(`demo/web-${name}`, "ReplicaSet"));
     return probed({
       ...clusterParts(4, []),
-      nodes: [names.map((name) => `${name}|${this.cordoned.has(name)}|True\n`).join(""), 0],
-      ...Object.fromEntries(names.map((name) => [`pods:${name}`, [pods(name), 0] as const])),
+      nodes: rowsPart(...names.map((name) => readyNodeRow(name, this.cordoned.has(name)))),
+      ...Object.fromEntries(names.map((name) => [`pods:${name}`, rowsPart(pods(name))])),
     });
   }
 

@@ -22,6 +22,7 @@ import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { deleteNode } from "../../../providers/resources/node-removal/apply.ts";
 import { planNodeRemoval } from "../../../providers/resources/node-removal/plan.ts";
 import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { jsonPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   balancerParts,
   clusterParts,
@@ -39,7 +40,7 @@ import {
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const node = master(3);
 const { change } = removalPlanOf(4, [3]);
-const pods = { web1: "demo|web-1|ReplicaSet|||Running\n", sdn: "openshift-sdn|sdn-x7k2p|DaemonSet|||Running\n" };
+const pods = { web1: podRowOf("demo/web-1", "ReplicaSet"), sdn: podRowOf("openshift-sdn/sdn-x7k2p", "DaemonSet") };
 const timedOut = `evicting pod demo/web-1
 error when evicting pods/"web-1" -n "demo" (will retry after 5s): Cannot evict pod as it would violate the pod's disruption budget.
 There are pending pods in node "${node}" when an error occurred: error when evicting pods/"web-1" -n "demo": global timeout reached: 300s
@@ -51,8 +52,8 @@ class Played {
   left = pods.web1 + pods.sdn;
   cordoned = false;
   allowed = 0;
-  /** Additional PDBs, as `namespace|name`. */
-  budgets = ["demo|web"];
+  /** The names of the PDBs in the namespace `demo`. */
+  budgets = ["web"];
   readonly files = new Map([lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]));
   readonly told: string[] = [];
   readonly said: string[] = [];
@@ -96,17 +97,18 @@ class Played {
     return probed({ ...balancerParts(lb, text.includes("master3 ") ? 4 : 3), "config:1": text });
   }
   #cluster(): string {
-    const nodes = Object.keys(mastersOf(4)).map(
-      (name) => `${name}|${name === node && this.cordoned ? "true" : ""}|True\n`,
-    );
-    return probed({ ...clusterParts(4, []), nodes: [nodes.join(""), 0], [`pods:${node}`]: [this.left, 0] });
+    const nodes = Object.keys(mastersOf(4)).map((name) => readyNodeRow(name, name === node && this.cordoned));
+    return probed({ ...clusterParts(4, []), nodes: rowsPart(...nodes), [`pods:${node}`]: rowsPart(this.left) });
   }
   #budgetsNow(): string {
-    const rows = this.budgets.map(
-      (name) => `budget|${name}|policy/v1|${this.allowed}|2|2|2|2|<no value>|selector|app=web,|\n`,
-    );
-    const labels = this.left.includes("web-1") ? "pod|demo|web-1||app=web,\n" : "";
-    return probed({ budgets: [`${rows.join("")}end\n`, 0], [`pods:${node}`]: [`${labels}end\n`, 0] });
+    const items = this.budgets.map((name) => ({
+      apiVersion: "policy/v1",
+      metadata: { namespace: "demo", name },
+      spec: { minAvailable: 2, selector: { matchLabels: { app: "web" } } },
+      status: { disruptionsAllowed: this.allowed, currentHealthy: 2, desiredHealthy: 2, expectedPods: 2 },
+    }));
+    const labels = this.left.includes("web-1") ? rowOf({ namespace: "demo", name: "web-1", label: "app web" }) : "";
+    return probed({ budgets: jsonPart({ items }), [`pods:${node}`]: rowsPart(labels) });
   }
 
   async run(
@@ -238,8 +240,10 @@ describe("a successful drain", () => {
   });
 });
 
-describe("finished pods", () => {
-  const ended = ["demo|job-1|Job||{}|Succeeded|u1|job\n", "shop|old|ReplicaSet||{}|Failed|u2|old\n"].join("");
+describe("pods that have ended", () => {
+  const ended =
+    podRowOf("demo/job-1", "Job job", { emptyDir: "", phase: "Succeeded", uid: "u1" }) +
+    podRowOf("shop/old", "ReplicaSet old", { emptyDir: "", phase: "Failed", uid: "u2" });
   beforeEach(() => {
     playedCluster.drains = () => {
       playedCluster.left = playedCluster.left.replace(pods.web1, "");
@@ -252,7 +256,7 @@ describe("finished pods", () => {
     playedCluster.deletes = (script) =>
       playedCluster.left
         .split("\n")
-        .filter((row) => !/\|u\d\|/.test(row) || !script.includes(`${row.split("|")[1]}/${row.split("|")[6]}`))
+        .filter((row) => !/&uid=u\d/.test(row) || !script.includes(row.replace(/.*&name=([^&]*).*&uid=/, "$1/")))
         .join("\n");
     assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
     const deletion = `${master(0)}: deleting finished pods of ${node}`;
@@ -278,7 +282,7 @@ describe("finished pods", () => {
   });
   it("are left to the drain if they were replaced meanwhile", async () => {
     playedCluster.left += ended;
-    playedCluster.deletes = () => `${pods.sdn}demo|job-1|Job|||Succeeded|u9|job\n`;
+    playedCluster.deletes = () => pods.sdn + podRowOf("demo/job-1", "Job job", { phase: "Succeeded", uid: "u9" });
     assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
   });
 });
@@ -302,7 +306,7 @@ describe("a blocked drain without a rollback", () => {
     assert.deepEqual(playedCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
   });
   it("lists only the remaining pods after a partial drain", async () => {
-    playedCluster.left = `${pods.web1}demo|web-2|ReplicaSet|||Running\n`;
+    playedCluster.left = pods.web1 + podRowOf("demo/web-2", "ReplicaSet");
     playedCluster.drains = () => {
       playedCluster.left = pods.web1;
       return playedCluster.blocked();
@@ -312,7 +316,7 @@ describe("a blocked drain without a rollback", () => {
     assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
   });
   it("does not call an immediate failure blocked, and escapes and truncates the output of oc", async () => {
-    playedCluster.budgets = ["demo|web", "demo|all"];
+    playedCluster.budgets = ["web", "all"];
     playedCluster.drains = () =>
       Promise.resolve({ code: 1, stdout: `${"x\n".repeat(5000)}error: \x1b[2J${"y".repeat(5000)}\n` });
     const message = await failureInNoTime(() => carriedOut(playedCluster, change));

@@ -80,7 +80,7 @@ const three = mastersOf(3);
 const inventoryPath = join(stackFolder, "hosts");
 
 const notReady = (nodes: Given | undefined): Given => [
-  String(Array.isArray(nodes) ? nodes[0] : "").replace(`${m3}||True`, `${m3}||Unknown`),
+  String(Array.isArray(nodes) ? nodes[0] : "").replace(`${m3}&is=Ready+True`, `${m3}&is=Ready+Unknown`),
   0,
 ];
 

@@ -8,6 +8,7 @@ import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model
 import { proveCluster } from "../../../providers/resources/retirement-report/apply.ts";
 import { planProof } from "../../../providers/resources/retirement-report/plan.ts";
 import { withPlayedClock } from "../../support/fake-clock.ts";
+import { leaderRowOf, leasesPart, podRowOf, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   type Given,
   changeWithout,
@@ -26,12 +27,13 @@ const secondsSinceStart = (): number => (Date.now() - begun) / 1000;
 const time = (at: number): string => new Date(begun + at * 1000).toISOString().replace(/\.\d+Z/, "Z");
 /** Returns the time of the last heartbeat. A 3.11 kubelet sends one every 10 s. */
 const beat = (): string => time(Math.floor(secondsSinceStart() / 10) * 10);
-const leaseObject = (name: string, at = secondsSinceStart()): string =>
-  `${name}|${JSON.stringify({ holderIdentity: master(0), renewTime: time(at) })}\n`;
+const leaseObject = (name: string, at = secondsSinceStart()): string => leaderRowOf(name, master(0), time(at));
+const nodeRow = (name: string, status: string, lastHeartbeatTime: string, message = ""): string =>
+  rowOf({ name, status, lastHeartbeatTime, message });
 
 /** A healthy fake cluster. Each test changes one aspect of it. */
 class FakeCluster {
-  node: (name: string) => string = (name) => `${name}|True|${beat()}|kubelet is posting ready status|\n`;
+  node: (name: string) => string = (name) => nodeRow(name, "True", beat(), "kubelet is posting ready status");
   names: readonly string[] = clusterNodes;
   pending = "";
   scheduler: () => string = () => leaseObject("kube-scheduler");
@@ -49,13 +51,14 @@ class FakeCluster {
       ask: () => {
         this.asked.push(name);
         const stdout = probed({
-          nodes: [this.names.map((name) => this.node(name)).join(""), 0],
+          nodes: rowsPart(...this.names.map((name) => this.node(name))),
           beats: ['error: the server doesn\'t have a resource type "leases"\n', 1],
-          pending: [this.pending, 0],
-          leaders: [
-            leaseObject("openshift-master-controllers") + leaseObject("kube-controller-manager") + this.scheduler(),
-            0,
-          ],
+          pending: rowsPart(this.pending),
+          leaders: rowsPart(
+            leaseObject("openshift-master-controllers"),
+            leaseObject("kube-controller-manager"),
+            this.scheduler(),
+          ),
           leases: ["error\n", 1],
           ...this.parts(),
         });
@@ -102,21 +105,23 @@ describe("the verification succeeds", () => {
     assert.ok(secondsSinceStart() >= 10 && secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
   });
   it("immediately if the last heartbeats are much later than the latest API start", async () => {
-    cluster.node = (name) => `${name}|True|${time(0)}||\n`;
+    cluster.node = (name) => nodeRow(name, "True", time(0));
     cluster.since = begun / 1000 - 100;
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() < 10);
   });
   it("using the Nodes' leases if their conditions are only written every five minutes", async () => {
-    cluster.node = (name) => `${name}|True|2020-01-01T00:00:00Z||\n`;
-    cluster.parts = () => ({ beats: [clusterNodes.map((name) => `${name}|${beat()}\n`).join(""), 0] });
+    cluster.node = (name) => nodeRow(name, "True", "2020-01-01T00:00:00Z");
+    cluster.parts = () => ({
+      beats: leasesPart(Object.fromEntries(clusterNodes.map((name) => [name, { renewTime: beat() }]))),
+    });
     assert.deepEqual(await cluster.proved(), []);
   });
   it("after a wait if a Node becomes Ready again", async () => {
     cluster.node = (name) =>
       name === master(1) && secondsSinceStart() < 60
-        ? `${name}|Unknown|${time(0)}|${stopped}|\n`
-        : `${name}|True|${beat()}||\n`;
+        ? nodeRow(name, "Unknown", time(0), stopped)
+        : nodeRow(name, "True", beat());
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() >= 60);
   });
@@ -130,7 +135,7 @@ describe("heartbeats that were recorded after the last restart", () => {
     assert.ok(secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
   });
   it("are not sufficient on their own", async () => {
-    cluster.node = (name) => `${name}|True|${name === master(2) ? time(0) : beat()}||\n`;
+    cluster.node = (name) => nodeRow(name, "True", name === master(2) ? time(0) : beat());
     await noteHeartbeats(cluster.context);
     assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
   });
@@ -147,7 +152,7 @@ describe("heartbeats that were recorded after the last restart", () => {
 describe("a Node", () => {
   const down = (...names: readonly string[]) => {
     cluster.node = (name) =>
-      names.includes(name) ? `${name}|Unknown|${time(-90)}|${stopped}|\n` : `${name}|True|${beat()}||\n`;
+      names.includes(name) ? nodeRow(name, "Unknown", time(-90), stopped) : nodeRow(name, "True", beat());
   };
   it("that is NotReady is reported after two minutes", async () => {
     down(master(1));
@@ -171,7 +176,7 @@ describe("a Node", () => {
     ]);
   });
   it("that is Ready but sends no heartbeats is reported", async () => {
-    cluster.node = (name) => `${name}|True|${name === master(2) ? "2020-01-01T00:00:00Z" : beat()}||\n`;
+    cluster.node = (name) => nodeRow(name, "True", name === master(2) ? "2020-01-01T00:00:00Z" : beat());
     assert.deepEqual(await cluster.proved(), [
       "master-2.example.com is called Ready, but sent no heartbeat since the last API restarted; look at the node service there",
     ]);
@@ -194,14 +199,19 @@ it("a lease that is not renewed is reported", async () => {
 describe("pods that are Pending", () => {
   const reason = "0/4 nodes are available: 1 Insufficient cpu, 3 node(s) didn't match node selector.";
   it("are reported with the scheduler's reason only if they replace an evicted pod", async () => {
-    cluster.pending = `default|router-1-new|ReplicationController|router-1|False||${reason}|\ndemo|old|ReplicaSet|other|False||${reason}|\n`;
+    cluster.pending =
+      podRowOf("default/router-1-new", "ReplicationController router-1", { status: "False", message: reason }) +
+      podRowOf("demo/old", "ReplicaSet other", { status: "False", message: reason });
     assert.deepEqual(await cluster.proved(), [
       `default/router-1-new, in place of a pod that the drain moved, is Pending: ${reason.slice(0, -1)}`,
     ]);
     assert.ok(secondsSinceStart() >= 30 && secondsSinceStart() < 60, "the scheduler may think again");
   });
   it("are reported with their containers' waiting reason once they have a Node", async () => {
-    cluster.pending = "default|router-1-new|ReplicationController|router-1|True|ErrImagePull||\n";
+    cluster.pending = podRowOf("default/router-1-new", "ReplicationController router-1", {
+      status: "True",
+      waiting: "ErrImagePull",
+    });
     assert.deepEqual(await cluster.proved(), [
       "default/router-1-new, in place of a pod that the drain moved, is Pending: ErrImagePull",
     ]);

@@ -1,0 +1,36 @@
+/** Reads the output of `oc get -o json`. Lists that may be large or hold secrets use rows.ts instead. */
+import { z } from "zod";
+import type { Unknown } from "../../formats/facts.ts";
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { type OutputPart, partUtf8 } from "../host/framed-output.ts";
+
+/** The API omits an empty string or list, or sends null for it. */
+export const stringOrEmpty = z.nullish(z.string()).transform((text) => text ?? "");
+export const listOrEmpty = <T>(item: z.ZodType<T>) => z.nullish(z.array(item)).transform((list) => list ?? []);
+
+/** A shell command that prints an empty list as `oc` does, for a cluster that lacks the API. */
+export const printEmptyList = String.raw`printf '{\n    "items": []\n}\n'`;
+
+/** Returns undefined if the text is not JSON or does not match the schema. */
+export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefined {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the error of a failed `oc get`, without the rows or JSON that it printed before it failed. */
+export function ocFailure(part: OutputPart | undefined): Unknown {
+  const messages = partUtf8(part).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
+  return { unknown: escapeControls(lastLines(messages, 2).join(" / ")) || "no answer" };
+}
+
+export function parseJsonPart<T>(part: OutputPart | undefined, schema: z.ZodType<T>): T | Unknown {
+  if (part?.state !== 0) return ocFailure(part);
+  // Warnings may come before or after the JSON. `oc` indents everything but the outermost braces.
+  const lines = partUtf8(part).split("\n");
+  const [first, last] = [lines.indexOf("{"), lines.lastIndexOf("}")];
+  if (last < 0) return { unknown: "the answer was cut off" };
+  return parseJsonAs(lines.slice(first, last + 1).join("\n"), schema) ?? { unknown: "the answer is not understood" };
+}

@@ -104,7 +104,7 @@ export function budgetFacts(stdout: string, nodes: readonly string[]): PdbFacts 
   }
   const facts = { budgets: list.items.map(toPdb), pods };
   if (!parts.has("jobs")) return facts;
-  const jobs = parseRowsPart(parts.get("jobs"), (row) => (isFinishedJob(row) ? [] : [namespacedName(row)]));
+  const jobs = parseRowsPart(parts.get("jobs"), (row) => (isFinishedJob(row) ? [] : [rowKey(row)]));
   return "unknown" in jobs ? { unknown: `jobs: ${jobs.unknown}` } : { ...facts, jobs: new Set(jobs.flat()) };
 }
 
@@ -128,10 +128,10 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
   };
 }
 
-const namespacedName = (row: URLSearchParams): string => `${row.get("namespace") ?? ""}/${row.get("name") ?? ""}`;
+const rowKey = (row: URLSearchParams): string => `${row.get("namespace") ?? ""}/${row.get("name") ?? ""}`;
 
 const parsePodLabels = (row: URLSearchParams): [string, PodLabels] => [
-  namespacedName(row),
+  rowKey(row),
   { labels: parseLabelFields(row), ending: Boolean(row.get("ending")) },
 ];
 

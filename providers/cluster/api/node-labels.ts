@@ -27,6 +27,6 @@ export const readNodeMarks = (row: URLSearchParams): NodeMarks => ({
     .filter((label) => labelForm.test(label))
     .toSorted(),
   taints: fieldWords(row, "taint")
-    .map(([key, value, effect]) => `${key}=${value}:${effect}`)
+    .map(([key = "", value = "", effect = ""]) => `${key}=${value}:${effect}`)
     .filter((taint) => taintForm.test(taint) && !ownTaint.test(taint)),
 });

@@ -2,7 +2,7 @@
 import type { ApiObject } from "../../checks/dependents/fake-api.ts";
 
 /** It is in a pod's spec and in a ConfigMap's data. */
-export const secret = "CANARYpassword";
+export const canarySecret = "CANARYpassword";
 export const heartbeat = "2026-01-01T00:00:00Z";
 export const renewTime = "2026-01-01T00:00:07.000000Z";
 
@@ -64,7 +64,7 @@ const pods = [
     {
       spec: {
         nodeName: "m1",
-        containers: [{ name: "c", env: [{ name: "PASSWORD", value: secret }] }],
+        containers: [{ name: "c", env: [{ name: "PASSWORD", value: canarySecret }] }],
         volumes: [{ name: "tmp", emptyDir: {} }],
       },
       status: { phase: "Running" },
@@ -120,7 +120,7 @@ export const clusterObjects: readonly ApiObject[] = [
     ],
   }),
   object("ConfigMap", "kube-system/openshift-master-controllers", {}, ledBy("m1")),
-  object("ConfigMap", "kube-system/calico-config", { data: { password: secret } }),
+  object("ConfigMap", "kube-system/calico-config", { data: { password: canarySecret } }),
   object("Endpoints", "kube-system/kube-controller-manager", {}, ledBy("m2")),
   object("PodDisruptionBudget", "demo/web", {
     spec: {

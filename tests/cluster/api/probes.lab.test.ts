@@ -9,7 +9,7 @@ import { proofFacts, proofProbe } from "../../../providers/cluster/api/progress.
 import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
 import { PlayedHost } from "../../support/fake-host.ts";
 import { printedProbe } from "../../support/world.ts";
-import { clusterObjects, heartbeat, leaseObjects, renewTime, secret } from "./cluster-objects.ts";
+import { canarySecret, clusterObjects, heartbeat, leaseObjects, renewTime } from "./cluster-objects.ts";
 
 const host = new PlayedHost(["mktemp"]);
 after(() => host.remove());
@@ -19,7 +19,7 @@ const run = (script: string, objects = clusterObjects, options: FakeApiOptions =
   withFakeApi(objects, options, async (url) => {
     host.fake("oc", `echo "Warning: a" >&2; (${kubectlScript(url)}); code=$?; echo "Warning: b" >&2; exit $code`);
     const { stdout } = await host.run(script);
-    assert.ok(!printedProbe(stdout).includes(secret), "a secret has left the host");
+    assert.ok(!printedProbe(stdout).includes(canarySecret), "a secret has left the host");
     return stdout;
   });
 

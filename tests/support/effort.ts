@@ -1,8 +1,8 @@
-/** Measures processor time, for tests that guard speed on busy machines. */
+/** Measures CPU time, for speed tests that must also pass on a busy machine. */
 
 /**
- * Milliseconds of processor time of the first run that costs less than the limit, or of the cheapest of sixty:
- * neighbours make a run dearer, and never cheaper, so that one below the limit proves what the work takes.
+ * Returns the CPU time in milliseconds of the first run below the limit, or of the fastest of 60 runs. Other processes
+ * can only slow a run down, so one run below the limit shows that the work is fast enough.
  */
 export function effort(limit: number, work: () => unknown): number {
   let least = Infinity;

@@ -1,4 +1,4 @@
-/** A healthy cluster of four masters whose etcd runs on hosts of its own, on all of them or on some. */
+/** A healthy cluster of four masters in which some or all etcd members run on dedicated hosts. */
 import { type MasterFacts, masterFacts, nodeFacts } from "../../providers/cluster/master/facts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import {
@@ -20,15 +20,15 @@ export const etcdHost = (n: number): string => `etcd-${n}.example.com`;
 export const etcdAddress = (n: number): string => `192.168.55.${41 + n}`;
 const numbers = [0, 1, 2, 3];
 
-/** Who has the members 0, 1, 2, … */
+/** The host of each etcd member, by the member's number. */
 export type EtcdHosts = readonly string[];
 export const threeApart: EtcdHosts = [etcdHost(0), etcdHost(1), etcdHost(2)];
-/** As in the vendor's example of several masters with a single etcd. */
+/** The layout of Red Hat's example with several masters and a single etcd member. */
 export const singleMember: EtcdHosts = [master(0)];
-/** Two of the masters, and one other host. */
+/** Two members on masters, and one on a dedicated host. */
 export const mixed: EtcdHosts = [master(0), master(1), etcdHost(2)];
 
-/** As the members are called and where they are; what else names a master stays. */
+/** Replaces the name and address of each master whose member runs on a dedicated host with those of that host. */
 const onEtcdHosts =
   (places: EtcdHosts) =>
   (text: string): string =>
@@ -42,7 +42,7 @@ const edited = (given: Given, edit: (text: string) => string): Given =>
 
 const textGiven = (given: Given | undefined): string => (typeof given === "string" ? given : "");
 
-/** What a host of etcd alone shows, or a master of its member. */
+/** Returns the probe output for the host of member `n`. */
 function memberOn(n: number, places: EtcdHosts): Record<string, Given> {
   const parts = masterParts(n, places.length);
   return Object.fromEntries(Object.entries(parts).map(([name, given]) => [name, edited(given, onEtcdHosts(places))]));
@@ -96,13 +96,13 @@ function etcdOn(n: number, places: EtcdHosts): MasterFacts {
   );
 }
 
-/** The lines of `etcd.hosts`. */
+/** Returns the entries of the setting `etcd.hosts`. */
 export const etcdHostLines = (places: EtcdHosts): Record<string, { address: string }> =>
   Object.fromEntries(
     numbers.filter((n) => places[n] === etcdHost(n)).map((n) => [etcdHost(n), { address: etcdAddress(n) }]),
   );
 
-/** @param declared the hosts of etcd were looked at */
+/** @param declared whether the dedicated etcd hosts are in the configuration, and therefore have facts */
 export function worldWithEtcdOn(places: EtcdHosts, leaving: readonly number[] = [], declared = true): World {
   const others = numbers.filter((n) => places[n] === etcdHost(n));
   return {

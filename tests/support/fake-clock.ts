@@ -1,8 +1,8 @@
-/** Work that waits, with a clock that a test plays: `mock.timers` must be enabled for setTimeout and Date. */
+/** Runs code that waits under a fake clock. The test must enable `mock.timers` for setTimeout and Date. */
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 
-/** Runs work that waits, with a clock of its own; gives the error, or undefined. */
+/** Advances the fake clock until the work has finished. Returns its error, or undefined if it succeeded. */
 export async function withPlayedClock(work: () => Promise<unknown>): Promise<Error | undefined> {
   let ended = false;
   const done = work().then(

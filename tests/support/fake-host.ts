@@ -1,7 +1,7 @@
 /**
- * A host that is played for our shell scripts: the real sh with the real small tools, and what this machine has not, or
- * must not be asked, as fakes on a private PATH. haproxy's main process is a folder: the fake systemctl prints a
- * MainPID by which `/proc/$main` leads there. The lab's tests ask real hosts.
+ * A fake host for our shell scripts. It uses the real sh and basic tools. Programs that this machine lacks, or that a
+ * test must not call, are fakes on a private PATH. haproxy's main process is a folder: the fake systemctl prints a
+ * MainPID that makes `/proc/$main` resolve to that folder. The lab tests use real hosts.
  */
 import { spawn, spawnSync } from "node:child_process";
 import {
@@ -17,7 +17,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join, relative } from "node:path";
 
-/** Where a tool is, without what a version manager puts in front of it; undefined when it is not there. */
+/** Returns the path of a tool, skipping the shims of version managers, or undefined if it is not installed. */
 export const real = (name: string): string | undefined =>
   (process.env["PATH"] ?? "")
     .split(delimiter)
@@ -28,7 +28,7 @@ export const real = (name: string): string | undefined =>
 const tools =
   "sh base64 cut tr tail head sort grep awk sed stat readlink date timeout cat ls hostname sleep env rm mv".split(" ");
 
-/** The shells that are sh somewhere: dash, and bash under the name of sh as RHEL has it. */
+/** The installed shells that a host may have as sh: dash, and bash as on RHEL. */
 export const shells = ["dash", "bash"].filter((name) => real(name) !== undefined);
 
 export interface Answer {
@@ -41,7 +41,7 @@ export class PlayedHost {
   readonly folder = mkdtempSync(join(tmpdir(), "played-host-"));
   readonly #bin = join(this.folder, "bin");
 
-  /** @param more real tools besides the small ones: `bash`, `python3`, `socat` */
+  /** @param extraTools real tools to add to the basic ones, such as `bash`, `python3` or `socat` */
   constructor(more: readonly string[] = []) {
     mkdirSync(this.#bin);
     for (const name of [...tools, ...more]) {
@@ -53,11 +53,11 @@ export class PlayedHost {
   at(...path: string[]): string {
     return join(this.folder, ...path);
   }
-  /** Writes a file, and the folders above it. */
+  /** Writes a file, and creates its parent folders. */
   file(path: string, text: string): string {
     const whole = path.startsWith("/") ? path : this.at(path);
     mkdirSync(dirname(whole), { recursive: true });
-    // never through the link to a real tool
+    // The path may be a link to a real tool, which must not be overwritten.
     rmSync(whole, { force: true });
     writeFileSync(whole, text);
     return whole;
@@ -65,7 +65,7 @@ export class PlayedHost {
   read(path: string): string {
     return existsSync(this.at(path)) ? readFileSync(this.at(path), "utf8") : "";
   }
-  /** A program of the private PATH, or at a path below the folder. `$HERE` is the folder. */
+  /** Creates a fake program on the private PATH, or at a path inside the host's folder. `$HERE` is that folder. */
   fake(name: string, script: string): string {
     const path = this.file(name.includes("/") ? name : join("bin", name), `#!/bin/sh\n${script}\n`);
     chmodSync(path, 0o755);
@@ -73,8 +73,8 @@ export class PlayedHost {
   }
 
   /**
-   * What a fake systemctl shows of the unit, `ActiveState` and the like; what it is told to do runs `does`, and is
-   * written to `told`.
+   * Installs a fake systemctl. `systemctl show` prints the given properties, such as `ActiveState`. Any other command
+   * is logged to the file `told`, and runs the shell code `onCommand`.
    */
   unit(shows: Readonly<Record<string, string>>, does = ":"): void {
     this.file(
@@ -91,8 +91,8 @@ while [ $# -gt 0 ]; do [ "$1" != -p ] || { shift; grep "^$1=" "$HERE/unit"; }; s
   }
 
   /**
-   * Time is played: it goes on when somebody sleeps, by whole seconds, so a fraction counts as one. `every` runs with
-   * each sleep, `$now` seconds after the begin.
+   * Installs a fake `date` and `sleep`. Time advances only in `sleep`, rounded up to whole seconds. Each sleep runs the
+   * shell code `onSleep`, in which `$now` is the number of seconds since the start.
    */
   clock(every = ":"): void {
     this.file("clock", "0");
@@ -103,8 +103,8 @@ while [ $# -gt 0 ]; do [ "$1" != -p ] || { shift; grep "^$1=" "$HERE/unit"; }; s
     );
   }
   /**
-   * haproxy's stats socket as a fake socat: orders are written to `orders`; `show stat` gives the file `stat`;
-   * `answers` are further branches of the case.
+   * Installs a fake socat for haproxy's stats socket. Commands are logged to the file `orders`, and `show stat` prints
+   * the file `stat`. `answers` adds branches to the script's `case`.
    */
   socket(rows: string, answers = ""): void {
     this.file("stat", rows);
@@ -117,7 +117,7 @@ case $order in ${answers}
     );
   }
 
-  /** The unit's main process, as /proc would show it; gives what systemctl has to print as MainPID. */
+  /** Creates a folder that looks like the /proc entry of the unit's main process. Returns the MainPID that leads to it. */
   process(
     argv: readonly string[],
     options: { exe?: string; cwd?: string; environ?: Readonly<Record<string, string>> } = {},
@@ -136,7 +136,7 @@ case $order in ${answers}
     return relative("/proc", at);
   }
 
-  /** Runs a script as the transport does: by sh, with LC_ALL=C, reading nothing. */
+  /** Runs a script as the SSH transport does: with sh, LC_ALL=C and no standard input. */
   run(script: string, shell = "dash"): Promise<Answer> {
     const child = spawn(real(shell) ?? shell, ["-c", script], {
       argv0: "sh",
@@ -158,6 +158,6 @@ case $order in ${answers}
   }
 }
 
-/** Whether a shell takes a script at all. */
+/** Returns the syntax errors that the shell finds in the script, or an empty string. */
 export const syntaxOf = (script: string, shell: string): string =>
   spawnSync(real(shell) ?? shell, ["-n", "-c", script], { encoding: "utf8", argv0: "sh" }).stderr;

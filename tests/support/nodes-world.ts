@@ -1,4 +1,7 @@
-/** An imaginary cluster with nodes: two with routers in the pools, and others with applications. */
+/**
+ * A test cluster with worker nodes: two run routers and are in the load balancers' pools, and the others run
+ * applications.
+ */
 import type { CapacityNode, CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { Pdb } from "../../providers/cluster/api/disruption-budgets.ts";
 import { noVolumes } from "../../providers/cluster/api/volumes.ts";
@@ -35,7 +38,7 @@ export const roomNode = (name: string, more: Partial<CapacityNode> = {}): Capaci
   ...more,
 });
 
-/** A ready pod of an application, which may run on every host of its node's role. */
+/** A ready pod of an application, which may run on any node with the same role as its current node. */
 export const roomPod = (application: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod => ({
   namespace: "demo",
   name: `${application}-${node}`,
@@ -83,7 +86,7 @@ export const budgetOf = (application: string, allowed: number): Pdb => ({
   selector: { labels: new Map([["app", application]]), requirements: [] },
 });
 
-/** The world with these pods and budgets, wherever it tells of them. */
+/** Puts these pods and PDBs into all facts of the world that list pods or PDBs. */
 export function withWorkloads(world: World, pods: readonly CapacityPod[], budgets: readonly Pdb[] = []): World {
   const names = Object.keys(workerAddresses);
   const on = mapValues(workerAddresses, (_address, name) => pods.filter(({ node }) => node === name));
@@ -105,7 +108,7 @@ const routerPools = ["router80", "router443"].map((backend) => ({
   servers: ["infra-0", "infra-1"].map((server) => ({ backend, server, status: "UP", sessions: 0, check: "L4OK" })),
 }));
 
-/** Four masters, and the workers. */
+/** A cluster of four masters and the worker nodes. */
 export function worldWithWorkers(): World {
   const base = healthyWorld(4);
   const answers = mapValues(workerAddresses, (_address, name) =>

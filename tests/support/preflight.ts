@@ -1,6 +1,6 @@
 /**
- * Judgements with texts in place of refusals, for tests that compare sentences. On the way it is proved that codes and
- * risks say what the texts do.
+ * Converts the refusals in Preflight's results to their messages, for tests that compare text. It also asserts that
+ * each refusal's code and risks agree with its message.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ function checkedIsSameAs(this: Refusal, other: Refusal): boolean {
   return isSame;
 }
 
-/** Names that a text asks to acknowledge. */
+/** Returns the risks that a message asks the user to acknowledge. */
 const risksIn = (text: string): Set<string> =>
   new Set(
     [...text.matchAll(/\backnowledge `([^`\s]+)`|`([^`\s]+)` is not acknowledged/g)].map(
@@ -32,7 +32,7 @@ const risksIn = (text: string): Set<string> =>
     ),
   );
 
-/** The same refusals, each of which has the risks of its text, and a code and subject of its own. */
+/** Asserts that each refusal has the risks in its message, and that only equal messages share a code and subject. */
 export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
   for (const [at, refusal] of refusals.entries()) {
     assert.deepEqual(missingRisks([refusal]), [...risksIn(refusal.message)], refusal.message);
@@ -41,7 +41,7 @@ export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[]
   return refusals;
 }
 
-/** Of a whole judgement, or of what a single check says. */
+/** Converts the result of all checks, or of a single check. */
 export function inTexts<Told extends Partial<PreflightResult>>(reported: Told): JudgementInTexts<Told> {
   const { refusals, passing } = reported;
   provedRefusals([...(refusals ?? []), ...(passing ?? [])]);
@@ -63,10 +63,10 @@ export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): 
   }
 }
 
-/** Any refusals with these texts. */
+/** Creates refusals with these messages and an arbitrary code. */
 export const refusalsSaying = (...texts: readonly string[]): Refusal[] =>
   texts.map((text) => new Refusal("change-refused", text, { about: text }));
 
-/** What follows the reasons of a refusal that this section of the manual explains. */
+/** Returns the end of a refusal's message, which points to this section of the manual. */
 export const manualEnd = (section?: string): string =>
   `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/refusals.md")}`;

@@ -1,7 +1,7 @@
 /**
- * A healthy cluster as the probes would have seen it, for the tests of the plan: the texts are those of `lab/hosts.sh`
- * and `lab/stack.ts`, and every fact goes through the readers of `facts.ts`. A test changes one thing of it;
- * `worldAfter` says what the hosts show once a step is done.
+ * The facts of a healthy cluster, for tests of planners. The file contents are those of `lab/hosts.sh` and
+ * `lab/stack.ts`, and every fact goes through the real parsers. A test changes one detail of this cluster. `worldAfter`
+ * returns the facts after a step.
  */
 import { createHash } from "node:crypto";
 import { budgetFacts } from "../../providers/cluster/api/disruption-budgets.ts";
@@ -40,18 +40,18 @@ import { changeBasis } from "../../providers/resources/chain.ts";
 import { jsonPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts";
 
 /**
- * What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is
- * none.
+ * One part of a probe's output: the text of a `part` or `file`, the output and exit code of a `checked` part, or a
+ * state such as `absent`.
  */
 export type Given = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
 
 const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
-/** A probe's output, in the very form of `framed-output.ts`. */
+/** Encodes parts as a probe's output, exactly as `framed-output.ts` does. */
 export function probed(parts: Readonly<Record<string, Given>>): string {
   const frames = Object.entries(parts).map(([name, given]) => frameOf(name, given));
   return `\n${btoa(`${mark}\n${frames.join("")}\n${mark} end`)}\n`;
 }
-/** One character for each byte, which is what `btoa` takes. */
+/** Returns one character for each byte, as `btoa` requires. */
 const asBytes = (given: string | Buffer): string =>
   typeof given === "string" && Buffer.byteLength(given) === given.length
     ? given
@@ -61,7 +61,7 @@ function frameOf(name: string, given: Given): string {
   if (typeof given === "string" || Buffer.isBuffer(given)) return head("0") + asBytes(given);
   return "state" in given ? head(given.state) : `${head("checked")}${asBytes(given[0])}::${given[1]}\n`;
 }
-/** What a probe printed, as a text to search in. */
+/** Decodes a probe's output, so that a test can search it. */
 export const printedProbe = (stdout: string): string =>
   Buffer.from(stdout.trim().split("\n").at(-1) ?? "", "base64").toString();
 
@@ -74,7 +74,7 @@ const addressesOfMasters = [
   "192.168.55.22",
   "192.168.55.23",
 ];
-/** Above 2^53, as real ones are. */
+/** These IDs are above 2^53, as real ones are. */
 export const etcdMemberIds = [
   "8e9e05c52164694d",
   "91bc3c398fb3c146",
@@ -109,7 +109,7 @@ export const settingsWith = (masters: HostAddresses, acknowledge: readonly strin
   acknowledge: [...acknowledge],
 });
 
-/** Of `count` masters those numbered leave; the others stay. */
+/** Returns a change in which the masters with the numbers in `leaving` leave a cluster of `count` masters. */
 export function changeWithout(count: number, leaving: readonly number[], acknowledge: readonly string[] = []): Change {
   const pick = (stays: boolean): Record<string, string> =>
     Object.fromEntries(
@@ -125,12 +125,11 @@ export function changeWithout(count: number, leaving: readonly number[], acknowl
   );
 }
 
-/** When the configuration was written, when the components were started, and what the hosts' clocks say now. */
+/** The times at which the configuration was written, the components were started, and the hosts were probed. */
 export const configuredAt = 1_700_000_000;
 export const startedAt = configuredAt + 500;
 export const probedAt = configuredAt + 90_000;
-/** Two years later, as openssl prints it. */
-/** It ends on 2025-11-14 at 22:13:20 GMT; its key is gone. */
+/** This certificate expires on 2025-11-14 at 22:13:20 GMT. Its private key was discarded. */
 const certificate = `-----BEGIN CERTIFICATE-----
 MIIBBjCBrQIBATAKBggqhkjOPQQDAjANMQswCQYDVQQDDAJjYTAeFw0yMzExMDEw
 MDAwMDBaFw0yNTExMTQyMjEzMjBaMBIxEDAOBgNVBAMMB2V4YW1wbGUwWTATBgcq
@@ -140,7 +139,7 @@ A0gAMEUCIQCwH3tTRrkCP6nvR0pdyC91bYyo/jVL/NLAXrBJxgyHCQIgV7GKZG2+
 6uQsIG6TEhdch3dBzbC4UURt/i6MOGuQ7i4=
 -----END CERTIFICATE-----`;
 
-/** The certificate of every master's API, with the names that they share; it expires with the other one. */
+/** The API certificate of every master, with the names that they share. It expires with the certificate above. */
 const apiCertificateText = `-----BEGIN CERTIFICATE-----
 MIIBTTCB9KADAgECAgECMAoGCCqGSM49BAMCMA0xCzAJBgNVBAMMAmNhMB4XDTIz
 MTEwMTAwMDAwMFoXDTI1MTExNDIyMTMyMFowFTETMBEGA1UEAwwKMTcyLjMwLjAu
@@ -152,7 +151,7 @@ dC5zdmOHBKweAAEwCgYIKoZIzj0EAwIDSAAwRQIgEaRJ6kEXVYRTcAbPkX91+pfj
 nA==
 -----END CERTIFICATE-----`;
 
-/** As openshift-ansible lays it down, as far as it is read. */
+/** The manifest that openshift-ansible writes, reduced to the fields that this program reads. */
 export const etcdManifestText = (endpoint: string): string => `apiVersion: v1
 kind: Pod
 spec:
@@ -210,7 +209,7 @@ FLANNEL_ETCD_ENDPOINTS=${numbers(count)
 FLANNEL_ETCD_PREFIX="/openshift.com/network"
 `;
 
-/** @param admin the stats socket may change servers */
+/** @param admin whether the stats socket has the admin level, which allows changing servers */
 export const haproxyText = (count: number, admin: boolean): string => `global
     daemon
     stats socket /var/lib/haproxy/stats${admin ? " mode 600 level admin expose-fd listeners" : ""}
@@ -285,9 +284,9 @@ const machineId = (name: string): string => createHash("md5").update(name).diges
 const ready = "healthz/ready\nok\n200\n";
 
 export const sha256OfText = (text: string): string => createHash("sha256").update(text).digest("hex");
-/** sha256 of the two ca.crt. */
+/** The SHA-256 hashes of the two ca.crt files. */
 export const ca = { openshift: sha256OfText("openshift-signer"), etcd: sha256OfText("etcd-signer") };
-/** A place of a CA as the probe tells it, of the cluster's own CA and whole. */
+/** Returns the facts of a complete copy of the cluster's own CA. `path` is its serial file. */
 export function authorityFactsAt(path: string, serial: string, over: Partial<AuthorityFacts> = {}): AuthorityFacts {
   const isEtcd = path.endsWith("/ca/serial");
   return {
@@ -300,7 +299,7 @@ export function authorityFactsAt(path: string, serial: string, over: Partial<Aut
   };
 }
 
-/** An archive of this machine with these places. */
+/** Returns a local archive that contains these CAs. */
 export const archivedAuthorityOf = (
   places: readonly AuthorityFacts[],
   takenAt = "2026-11-20T10:00:00.000Z",
@@ -364,7 +363,7 @@ const statsText = (count: number): string =>
     "",
   ].join("\n");
 
-/** Every part of `balancerProbe` for a healthy haproxy; the second one's stats socket is admin-level, as in the lab. */
+/** Every part of `balancerProbe` for a healthy haproxy. The stats socket of lb-1 has the admin level, as in the lab. */
 export const balancerParts = (name: string, count: number): Record<string, Given> => ({
   hostname: `${name}\n`,
   "machine-id": `${machineId(name)}\n`,
@@ -436,14 +435,13 @@ const podsPart = (name: string): Given =>
     podRowOf("default/router-1-abcde", "ReplicationController router-1", { uid: "e91b07" }),
   );
 
-/** A file of a host, with the hash of its bytes. */
 export const fileFactsOf = (path: string, text: string): FileFacts => ({
   path,
   text,
   sha256: createHash("sha256").update(text).digest("hex"),
 });
 
-/** An inventory that is one file. */
+/** An inventory that consists of one file. */
 export const inventoryOfFile = (
   path: string,
   text: string,
@@ -452,7 +450,7 @@ export const inventoryOfFile = (
   texts: new InventoryTexts([{ ...fileFactsOf(path, text), ...more }]),
 });
 
-/** `count` masters, all well, with the pods of those `leaving`. */
+/** A cluster of `count` healthy masters, with the pods of the `leaving` hosts. */
 export function healthyWorld(count: number, leaving: readonly string[] = [], leader = 0): World {
   return {
     hosts: Object.fromEntries(
@@ -474,7 +472,7 @@ export function healthyWorld(count: number, leaving: readonly string[] = [], lea
   };
 }
 
-/** Every part of `budgetProbe`: the one pod that has to move is under a budget that allows it. */
+/** Every part of `budgetProbe`. The only pod that must be evicted has a PDB that allows the eviction. */
 export const budgetParts = (leaving: readonly string[]): Record<string, Given> => ({
   budgets: jsonPart({
     items: [
@@ -497,7 +495,7 @@ export const budgetParts = (leaving: readonly string[]): Record<string, Given> =
   ),
 });
 
-/** A healthy world of `count` masters and the change in which those numbered leave. */
+/** A healthy world of `count` masters, and the change in which the masters with the numbers in `leaving` leave. */
 export function removalPlanOf(
   count: number,
   leaving: readonly number[],
@@ -535,7 +533,7 @@ export const withCluster = (world: World, patch: Patch<ClusterFacts>): World => 
   ...world,
   cluster: patched<ClusterFacts>({ it: world.cluster }, "it", patch)["it"] as ClusterFacts,
 });
-/** Changes what every reachable master says of etcd. */
+/** Changes the etcd facts of every reachable master, or only of the master `only`. */
 export const withEtcd = (world: World, patch: Patch<EtcdFacts>, only?: string): World => ({
   ...world,
   hosts: Object.fromEntries(
@@ -581,7 +579,7 @@ export const withMasterConfig = (world: World, name: string, edit: (text: string
     ),
   }));
 
-/** Replaces a text that must be there. */
+/** Replaces a substring, and throws if it is missing. */
 export function swap(text: string, from: string, to: string): string {
   if (!text.includes(from)) throw new Error(`"${from}" is not in the text`);
   return text.replace(from, to);
@@ -636,8 +634,8 @@ const withEtcdOff = (world: World, host: string): World =>
   }));
 
 /**
- * The facts that one step of a master's retirement changes, for tests of a single planner on hand-made facts. Whole runs,
- * and all other operations, are tested on the simulated cluster.
+ * Applies one step of a master's retirement to the facts, for tests of a single planner. Whole runs, and all other
+ * operations, are tested on the simulated cluster.
  */
 export function worldAfter(world: World, step: Step): World {
   // eslint-disable-next-line @typescript-eslint/switch-exhaustiveness-check -- the default refuses the others

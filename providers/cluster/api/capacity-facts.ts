@@ -1,4 +1,4 @@
-/** Reads what `capacityProbe` and `workloadProbe` print. */
+/** Parses the output of `capacityProbe` and `workloadProbe`. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { controllerKinds } from "./capacity-probe.ts";
@@ -15,7 +15,7 @@ import {
   parseVolumeRow,
 } from "./volumes.ts";
 
-/** Processors, and bytes. */
+/** CPU in cores, and memory in bytes. */
 export interface Amounts {
   readonly cpu: number;
   readonly memory: number;
@@ -27,7 +27,7 @@ export interface Taint {
   readonly effect: string;
 }
 
-/** An empty key or effect stands for all. */
+/** An empty key or effect matches every taint's key or effect. */
 export interface Toleration extends Taint {
   readonly anyValue: boolean;
 }
@@ -36,35 +36,38 @@ export interface CapacityNode {
   readonly name: string;
   readonly labels: Labels;
   readonly taints: readonly Taint[];
+  /** The Node's allocatable resources. */
   readonly offers: Amounts & { readonly pods: number };
-  /** It is Ready and schedulable. */
+  /** The Node is Ready and schedulable. */
   readonly takesPods: boolean;
 }
 
 export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller" | "mirror"> {
-  /** Empty while it has none. */
+  /** Empty until the pod is scheduled. */
   readonly node: string;
   readonly labels: Labels;
-  /** Its DeploymentConfig; empty without one. */
+  /** The name of the pod's DeploymentConfig, or empty if it has none. */
   readonly config: string;
   readonly images: readonly string[];
-  /** Seconds since the epoch; 0: unknown. */
+  /** Seconds since the epoch, or 0 if unknown. */
   readonly created: number;
+  /** The pod is terminating. */
   readonly ending: boolean;
   readonly ready: boolean;
-  /** The scheduler has found no host for it. */
+  /** The scheduler has marked the pod as Unschedulable. */
   readonly unplaceable: boolean;
+  /** The pod's resource requests. */
   readonly asks: Amounts;
-  /** As `80/TCP`. */
+  /** For example `80/TCP`. */
   readonly hostPorts: readonly string[];
   readonly selector: Labels;
-  /** Its required node affinity. */
+  /** The pod's required node affinity. */
   readonly near: NodeTerms;
-  /** It shares no value of the label `by` with the pods of its namespace that meet `from`. */
+  /** The pod's required anti-affinity: `by` is the topology key, and `from` selects pods in the same namespace. */
   readonly apart: readonly { readonly by: string; readonly from: readonly Requirement[] }[];
   readonly tolerations: readonly Toleration[];
   readonly volumes: PodVolumes;
-  /** Its controller's template has its Node as `nodeName`, so a new pod bypasses the scheduler and the cordon. */
+  /** The controller's template sets `nodeName` to this Node, so a new pod bypasses the scheduler and the cordon. */
   readonly pinned: boolean;
 }
 
@@ -73,7 +76,7 @@ export interface ServiceSelector {
   readonly selector: Labels;
 }
 
-/** The answer of `workloadProbe` has pods only. */
+/** `workloadProbe` only fills `pods`. */
 export interface CapacityFacts {
   readonly nodes: readonly CapacityNode[];
   readonly pods: readonly CapacityPod[];
@@ -120,7 +123,7 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
 
 function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
   const [identity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
-  // init containers run one after the other, and before the others
+  // Init containers run one at a time, before the other containers, so their requests are not added up.
   const asked = (at: number): number =>
     Math.max(
       sumOf(fieldWords(row, "ask"), (words) => quantityOf(words[at])),
@@ -156,7 +159,7 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
   };
 }
 
-/** `100m`, `128Mi`, `1e3`, as Kubernetes writes amounts; 0 for anything else. */
+/** Parses a Kubernetes quantity such as `100m`, `128Mi` or `1e3`. Returns 0 for any other text. */
 export function quantityOf(text = ""): number {
   const [, number, unit = "", binary] =
     /^(\d{1,20}(?:\.\d{0,9})?(?:[eE][+-]?\d{1,2})?)(?:([numkKMGTPE])(i)?)?$/.exec(text) ?? [];

@@ -1,4 +1,4 @@
-/** Queries what pods need of a host, what Nodes offer, and what ties pods to a host or to each other. */
+/** Queries the resource requests of pods, the capacity of Nodes, and the rules that limit where a pod can run. */
 import { quote } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { clusterShell } from "./oc-environment.ts";
@@ -6,7 +6,7 @@ import { nodeBaseRow } from "./probe.ts";
 import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
 import { nodeTermsTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
 
-/** Seconds for the list of all pods: a large cluster has tens of thousands. */
+/** The timeout for listing all pods. A large cluster has tens of thousands. */
 export const allPodsSeconds = 120;
 
 const { word, field, within, each, pairs, labels, annotation, requirement, objectName, owner, conditions } =
@@ -86,23 +86,23 @@ export const controllerKinds = objectKinds.filter(({ row }) => row === controlle
 
 const objectResources = objectKinds.map(({ resource }) => resource).join(",");
 
-/** Services and controllers may each be as many as the pods. */
+/** A cluster may have as many Services, and as many controllers, as pods. */
 const objectsSeconds = 2 * allPodsSeconds + 30;
 
-/** Seconds for the whole of `capacityProbe`. */
+/** The timeout for the whole of `capacityProbe`. */
 export const roomProbeSeconds = objectsSeconds + allPodsSeconds + 30;
 
-/** All Nodes, volumes, Services and controllers, and all pods that have not finished. */
+/** Lists all Nodes, volumes, Services and controllers, and all pods that have not finished. */
 export const capacityProbe = (): string =>
   withFramedOutput(`${clusterShell}
 ${podsShell}
 checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
 checked pods pods --all-namespaces`);
 
-/** Up to so many namespaces are asked for one by one. */
+/** With more namespaces than this, one query lists the pods of all namespaces. */
 const mostNamespaces = 4;
 
-/** The pods of these namespaces that have not ended, and perhaps those of others. */
+/** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */
 export const workloadProbe = (namespaces: readonly string[]): string =>
   withFramedOutput(`${clusterShell}
 ${podsShell}

@@ -1,4 +1,4 @@
-/** Runs the queries of the cluster's API on a master. A query that fails gives `unknown` with the reason; none throws. */
+/** Runs API queries on a master. No function here throws: a failed query returns `unknown` with the reason. */
 import type { Unknown } from "../../formats/facts.ts";
 import { type RemoteHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { type CapacityFacts, parseCapacityFacts } from "./capacity-facts.ts";
@@ -7,13 +7,12 @@ import { type EgressFacts, egressProbe, parseEgress } from "./egress.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
 import { type StorageFacts, parseServerAddresses, parseVolumes, serverProbe, volumeProbe } from "./storage.ts";
 
-/** Never throws. */
 export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
   queryOrUnknown(host, sdnProbe(), { what: "listing the SDN's pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);
 
 const queryOptions = (what: string) => ({ what, deadline: 200, limit: 2 ** 26 });
 
-/** Never throws. @param room has the volumes already, and those that pods declare without a PersistentVolume */
+/** @param capacity if given, it supplies the PersistentVolumes and the volumes that pods declare directly */
 export async function probeStorage(host: RemoteHost, room: CapacityFacts | undefined): Promise<StorageFacts | Unknown> {
   const volumes =
     room?.volumes ??
@@ -26,14 +25,12 @@ export async function probeStorage(host: RemoteHost, room: CapacityFacts | undef
   return "unknown" in addresses ? addresses : { volumes, ...addresses };
 }
 
-/** Never throws. */
 export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
   queryOrUnknown(host, egressProbe(), queryOptions("asking for the egress IPs"), parseEgress);
 
-/** Bytes of an answer that are taken, as base64: enough for 100,000 pods. */
+/** The output limit, in bytes of base64. It is enough for 100,000 pods. */
 const largestRoomAnswer = 2 ** 27;
 
-/** Never throws: what could not be asked is `unknown`, with the reason. */
 const askForRows = (host: RemoteHost, script: string, deadline: number): Promise<CapacityFacts | Unknown> =>
   queryOrUnknown(
     host,

@@ -19,17 +19,17 @@ export interface Requirement {
 export interface Pdb {
   readonly namespace: string;
   readonly name: string;
-  /** `status.disruptionsAllowed`: pods that may be evicted now. */
+  /** The number of pods that may be evicted now (`status.disruptionsAllowed`). */
   readonly allowed: number;
-  /** How many of its pods are healthy, have to be healthy, and should exist. */
+  /** The numbers of pods that are healthy, that must be healthy, and that should exist. */
   readonly healthy: number;
   readonly desired: number;
   readonly expected: number;
-  /** What was declared, `minAvailable 2` or `maxUnavailable 50%`; empty when that is not understood. */
+  /** The PDB's rule, such as `minAvailable 2` or `maxUnavailable 50%`. Empty if it cannot be parsed. */
   readonly wants: string;
   /** An empty selector selects nothing in policy/v1beta1 (3.11) and everything from policy/v1 on. */
   readonly empty: boolean;
-  /** Undefined: no pod. */
+  /** Undefined if the PDB selects no pod. */
   readonly selector: { readonly labels: Labels; readonly requirements: readonly Requirement[] } | undefined;
 }
 
@@ -41,9 +41,9 @@ export interface PodLabels {
 
 export interface PdbFacts {
   readonly budgets: readonly Pdb[];
-  /** Node → `namespace/name` → the pod's labels. */
+  /** The labels of each pod, by node and then by `namespace/name`. */
   readonly pods: ReadonlyMap<string, ReadonlyMap<string, PodLabels>>;
-  /** Jobs that are neither complete nor failed, `namespace/name`; absent when nobody asked. */
+  /** The Jobs that have neither completed nor failed, as `namespace/name`. Undefined if Jobs were not queried. */
   readonly jobs?: ReadonlySet<string>;
 }
 
@@ -59,8 +59,8 @@ const podRow = within(
 const jobRow = within(".metadata", objectName) + conditions;
 
 /**
- * Reads all budgets, the labels of these nodes' pods, and with `jobs` which Jobs are over.
- * @param names the names of their Nodes, where those differ
+ * Lists all PDBs, the labels of the pods on these nodes, and all Jobs if `jobs` is set.
+ * @param names the Node name of each host whose Node has a different name
  */
 export const budgetProbe = (
   nodes: readonly string[],
@@ -138,7 +138,7 @@ const parsePodLabels = (row: URLSearchParams): [string, PodLabels] => [
 const isFinishedJob = (row: URLSearchParams): boolean =>
   hasCondition(row, "Complete True ") || hasCondition(row, "Failed True ");
 
-/** Does the budget select this pod? As in the eviction API, an unknown operator selects nothing. */
+/** Checks whether the PDB selects this pod. As in the eviction API, an unknown operator selects nothing. */
 export function selectsPod(
   { namespace, selector }: Pick<Pdb, "namespace" | "selector">,
   pod: { readonly namespace: string },

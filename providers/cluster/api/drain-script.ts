@@ -1,8 +1,8 @@
-/** How a drain is run on a host, and how finished pods are deleted before it. */
+/** The scripts that drain a node, and that delete its finished pods before the drain. */
 import { sh } from "../../formats/text/quote.ts";
 import { ocExports } from "./oc-environment.ts";
 
-/** Runs `oc adm drain` until its standard input closes, so that evictions stop with a killed run or a lost link. */
+/** Runs `oc adm drain`, and stops it if standard input closes: evictions must not outlive the run or the connection. */
 export const evictScript = (node: string, flags: readonly string[], seconds: number): string =>
   `${ocExports}\n` +
   sh`exec 3<&0
@@ -14,7 +14,7 @@ kill "$watch" 2>/dev/null
 exit "$code"
 `;
 
-/** Deletes the pods that are still the same, finished and on the node. oc of 3.11 has no conditional deletion. */
+/** Deletes each pod only if it is on the node, finished, and has the same UID. 3.11's `oc` has no conditional delete. */
 export const deletionScript = (
   node: string,
   namespace: string,

@@ -6,7 +6,7 @@ import { listOrEmpty, parseJsonPart, printEmptyList, stringOrEmpty } from "./jso
 import { clusterShell } from "./oc-environment.ts";
 
 export interface HostSubnet extends HostEgress {
-  /** The name of its Node. */
+  /** The name of the HostSubnet, which is also the name of its Node. */
   readonly name: string;
   readonly hostIP: string;
 }
@@ -23,10 +23,7 @@ export interface EgressFacts {
   readonly projects: readonly EgressProject[];
 }
 
-/**
- * If the query fails, the list of API groups decides whether the API exists: `oc` reports an unknown type for other
- * failures too.
- */
+/** `oc` reports an unknown resource type for other failures too, so the list of API groups decides if the API exists. */
 export const egressProbe = (): string =>
   withFramedOutput(`${clusterShell}
 sdn() { answer=$(o get "$@" 2>&1); code=$?
@@ -71,7 +68,7 @@ export const hostEgressSchema = z.object({ egressIPs: addressesSchema, egressCID
 
 export type HostEgress = z.infer<typeof hostEgressSchema>;
 
-/** The arguments of `oc` that replace these fields of a HostSubnet. */
+/** Returns the `oc` arguments that replace these fields of a HostSubnet. */
 export const patchSubnetWords = (node: string, fields: Partial<HostEgress>): string[] => [
   "patch",
   "hostsubnet",

@@ -1,17 +1,20 @@
-/** The scripts that take an API's address out of the `kubernetes` Service. */
+/** The scripts that remove an API server's address from the `kubernetes` Service. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { etcdShell } from "../etcd/shell.ts";
 import { ocExports } from "./oc-environment.ts";
 
-/** Deletes the API's lease in etcd. The count that `del` prints is the proof; its exit status may be lost. */
+/**
+ * Deletes the API server's lease in etcd. The exit status may be lost, so success is read from the count that `del`
+ * prints.
+ */
 export const leaseScript = (member: string, address: string): string =>
   `${etcdShell(member)}
 said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
 printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
 
 /**
- * The endpoint, through another master; never the last one. Without its lease the other APIs take it out too, and may
- * be first: so a patch that is refused is followed by a second look.
+ * Removes the address from the Endpoints, unless it is the only one. It runs on another master. Once the lease is gone,
+ * the other API servers remove the address too and may be faster, so the script checks again if its patch fails.
  */
 export const endpointScript = (address: string): string =>
   `${ocExports}
@@ -27,6 +30,6 @@ for attempt in 1 2; do
 done
 exit 1`;
 
-/** How an API's address goes before the API does. */
+/** The commands that the plan shows for removing an API server's address before that server stops. */
 export const withdrawCommands = (address: string): string =>
   sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;

@@ -1,4 +1,4 @@
-/** Reads what `clusterProbe` prints. */
+/** Parses the output of `clusterProbe`. */
 import { z } from "zod";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { parseFramedOutput } from "../host/framed-output.ts";
@@ -10,48 +10,47 @@ import { fieldWords, hasCondition, parsePodIdentity, parseRowsPart } from "./row
 export interface PodFacts {
   readonly namespace: string;
   readonly name: string;
-  /** Changes when a pod of the same name takes its place. */
+  /** The UID changes when the pod is replaced by one with the same name. */
   readonly uid: string;
-  /** Its controller's kind; empty for a pod that nothing starts again, such as a bare one or a deployer. */
+  /** The kind of the pod's controller. Empty for a pod that nothing recreates, such as a bare pod or a deployer. */
   readonly owner: string;
-  /** Name of the controller. */
+  /** The name of the pod's controller. */
   readonly controller: string;
   readonly mirror: boolean;
   readonly localData: boolean;
   readonly phase: string;
 }
 
-/** A Node; the optional fields are absent where the answer does not have them. */
 export interface ClusterNode {
   readonly name: string;
-  /** Its own name, where `name` is the declared one. */
+  /** The Node's name in the cluster, if `name` was replaced by the host's name in the configuration. */
   readonly called?: string;
   readonly unschedulable: boolean;
   readonly ready: boolean;
-  /** Its InternalIP, the first; empty without one. */
+  /** The Node's first InternalIP, or empty if it has none. */
   readonly address?: string;
-  /** Every name and address that the cluster has for it. */
+  /** All host names and addresses in the Node's status. */
   readonly addresses?: readonly string[];
-  /** Its labels say that it is a master. */
+  /** The Node has a master's role label. */
   readonly master?: boolean;
-  /** Seconds since the epoch; 0: unknown. */
+  /** Seconds since the epoch, or 0 if unknown. */
   readonly created?: number;
-  /** The machine id that its kubelet tells. */
+  /** The machine ID that the kubelet reports. */
   readonly machine?: string;
   readonly marks?: NodeMarks;
-  /** @see returnedAnnotation */
+  /** The value of the annotation `returnedAnnotation`. */
   readonly returned?: string;
 }
 
-/** The cluster's own view; each part undefined when it could not be asked. */
+/** What the API reports. If a query fails, its field is empty. */
 export interface ClusterFacts {
   readonly nodes: readonly ClusterNode[];
   readonly endpoints: { readonly addresses: readonly string[]; readonly ports: Readonly<Record<string, number>> };
-  /** Who leads the controllers; empty when nobody or unknown. */
+  /** The holders of the controllers' leases. Empty if no lease is held or the query failed. */
   readonly controllers: Leases;
-  /** Pods of the hosts that leave. */
+  /** The pods on each leaving host. */
   readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
-  /** What could not be asked, one line each. */
+  /** One line for each query that failed. */
   readonly unknown: readonly string[];
 }
 
@@ -64,7 +63,7 @@ const subsetSchema = z.object({
 });
 const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(subsetSchema) });
 
-/** Facts from `clusterProbe`. @param required the parts that the answer must have */
+/** Parses the output of `clusterProbe`. @param required the parts that are reported as unknown if they are missing */
 export function clusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = parseFramedOutput(stdout);
   const unknown: string[] = [];
@@ -115,18 +114,18 @@ const podOfRow = (row: URLSearchParams): PodFacts => ({
   phase: row.get("phase") ?? "",
 });
 
-/** The same for all pods of one controller. */
+/** Returns a key that is equal for all pods of one controller. */
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
   `${pod.namespace}/${pod.owner}/${pod.controller}`;
 
 export interface ClusterBefore {
-  /** Node → was it Ready? Absent: nobody could say yet. */
+  /** Whether each Node was Ready. Undefined until the Nodes have been listed once. */
   readonly nodes?: Readonly<Record<string, boolean>>;
-  /** Pods of hosts that leave. */
+  /** The pods on each leaving host. */
   readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
 }
 
-/** What was seen first stays, whatever is seen later. */
+/** Adds the facts that are still missing. Facts that were recorded earlier are never overwritten. */
 export function withFirstSeen(before: ClusterBefore, cluster: ClusterFacts | Unreachable): ClusterBefore {
   if ("unreachable" in cluster) return before;
   const readiness =

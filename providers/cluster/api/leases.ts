@@ -1,6 +1,6 @@
 /**
- * Which host leads the controllers. 3.11 has three leases, as annotations of ConfigMaps; other releases have fewer of
- * them, as annotations of Endpoints or as Lease objects. An upgrade leaves the old ones behind.
+ * Finds the hosts that lead the controllers. 3.11 has three leases, stored as annotations of ConfigMaps. Other releases
+ * have fewer, stored as annotations of Endpoints or as Lease objects. An upgrade leaves the old leases behind.
  */
 import { z } from "zod";
 import { mayBeSameHost } from "../../formats/addresses.ts";
@@ -9,22 +9,21 @@ import type { OutputPart } from "../host/framed-output.ts";
 import { parseJsonAs, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { parseRowsPart } from "./rows.ts";
 
-/** Lease → the host that holds it, as it calls itself. */
+/** The holder of each lease, by the host name that the holder reports. */
 export type Leases = Readonly<Record<string, string>>;
 
 const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 
-/** A lease this many seconds older than the others was left behind by an upgrade; one in use lasts 15. */
+/** A lease this many seconds older than the newest was left behind by an upgrade. A lease in use lasts 15 s. */
 const abandonedAfter = 300;
 
-/** A lease as its holder wrote it last. */
 export interface Renewal {
   readonly holder: string;
-  /** The time as the holder wrote it, by its own clock; may be empty. */
+  /** The renewal time by the holder's own clock. It may be empty. */
   readonly renewed: string;
 }
 
-/** Lease → who renewed it last, and when. */
+/** The last renewal of each lease, by the lease's name. */
 export type Renewals = Readonly<Record<string, Renewal>>;
 
 /** The spec of a Lease object, or the JSON in a leader annotation. */
@@ -63,46 +62,45 @@ export const leasesFrom = (parts: ReadonlyMap<string, OutputPart>): Leases =>
   Object.fromEntries(Object.entries(renewalsIn(parts)).map(([name, { holder }]) => [name, holder]));
 
 const uuid = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-/** `master-<host>-<address>-<8 characters>`. */
+/** The form in Red Hat's guide: `master-<host>-<address>-<8 characters>`. */
 const guideHolder = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
 
-/** A holder is a bare host name, `host_uuid`, or as the vendor's guide shows it. */
+/** Extracts the host name from a holder's identity, which is a bare name, `host_uuid`, or the form above. */
 const holderHost = (identity: string): string =>
   escapeControls(identity.trim().replace(uuid, "").replace(guideHolder, "$1"));
 
-/** The host with its leases, for a message; undefined only if other hosts are known to hold all leases. */
+/** Describes the host and its leases for a message. Returns undefined only if other hosts are known to hold all leases. */
 export function describeRemainingLeader(leases: Leases, host: string): string | undefined {
   if (Object.keys(leases).length === 0) return "nobody that can be asked";
   const held = leasesHeldBy(leases, host);
   return held.length === 0 ? undefined : `${host} (${held.join(", ")})`;
 }
 
-/** The leases that a host holds, whatever it calls itself. */
+/** Returns the leases that a host holds, under its short or its full name. */
 export const leasesHeldBy = (leases: Leases, host: string): string[] =>
   Object.entries(leases).flatMap(([name, holder]) => (mayBeSameHost(holder, host) ? [name] : []));
 
-/** The hosts that hold a lease, each once. */
 export const leaseHolders = (leases: Leases): string[] => [...new Set(Object.values(leases))];
 
-/** A lease as several answers showed it. */
+/** The state of a lease over several queries. */
 interface WatchedLease {
-  /** Empty: nobody holds it any more. */
+  /** Empty if the lease is no longer held. */
   readonly holder: string;
   readonly renewed: string;
-  /** When that was first seen, in seconds by the clock of whoever asks. */
+  /** When this holder and renewal time were first seen, in seconds by the local clock. */
   readonly since: number;
-  /** It has changed since an earlier answer. */
+  /** The lease has changed since an earlier query. */
   readonly moved: boolean;
 }
 
 export type WatchedLeases = Readonly<Record<string, WatchedLease>>;
 
-/** Seconds without a renewal after which a holder ends: it renews every 2 s. */
+/** A holder renews its lease every 2 s, and exits if it could not do so for this many seconds. */
 const renewalDue = 10;
 
-/** @param at when `now` was answered, in seconds by the clock of whoever asks */
+/** @param at when the current renewals were received, in seconds by the local clock */
 export function watchLeases(before: WatchedLeases, now: Renewals, at: number): WatchedLeases {
-  // one answer without any lease tells nothing of those that were seen
+  // A result without any lease may come from a failed query, so it does not replace what was seen before.
   if (Object.keys(now).length === 0) return before;
   return Object.fromEntries(
     Object.keys({ ...before, ...now }).map((name): [string, WatchedLease] => {
@@ -114,7 +112,7 @@ export function watchLeases(before: WatchedLeases, now: Renewals, at: number): W
   );
 }
 
-/** Leases that nobody is seen to renew, one sentence each; empty: the controllers are led. */
+/** Returns one sentence for each lease that was not seen to be renewed. An empty list means that all are renewed. */
 export function unrenewedLeases(leases: WatchedLeases, at: number): string[] {
   if (Object.keys(leases).length === 0) return ["who leads the controllers cannot be asked"];
   return Object.entries(leases).flatMap(([name, { holder, since, moved }]) => {

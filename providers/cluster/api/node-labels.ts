@@ -1,4 +1,4 @@
-/** The labels and taints of a Node, which are lost when it is deleted. */
+/** The labels and taints ("marks") of a Node, which are lost when the Node is deleted. */
 import { z } from "zod";
 import { fieldWords } from "./rows.ts";
 
@@ -6,10 +6,10 @@ const keyPattern = String.raw`[A-Za-z0-9][\w./-]{0,316}`;
 const valuePattern = String.raw`[\w.-]{0,63}`;
 const labelForm = new RegExp(`^${keyPattern}=${valuePattern}$`);
 const taintForm = new RegExp(`^${keyPattern}=${valuePattern}:(?:NoSchedule|PreferNoSchedule|NoExecute)$`);
-/** The cluster sets these itself, for as long as their cause lasts. */
+/** The cluster adds and removes these taints itself. */
 const ownTaint = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
 
-/** As `oc` takes them: `key=value`, and `key=value:effect`. */
+/** Labels and taints in the syntax of `oc`: `key=value` and `key=value:effect`. */
 export const nodeMarksSchema = z.object({
   labels: z.array(z.string().regex(labelForm)).readonly(),
   taints: z.array(z.string().regex(taintForm)).readonly(),
@@ -17,7 +17,7 @@ export const nodeMarksSchema = z.object({
 
 export type NodeMarks = z.infer<typeof nodeMarksSchema>;
 
-/** Set on the Node of a master that came back, to the time of its retirement: its marks are put back only once. */
+/** Holds the retirement time on a returned master's Node, so that its labels and taints are restored only once. */
 export const returnedAnnotation = "openshift-masters/returned";
 
 /** Reads the labels and taints of a `nodeBaseRow`. */

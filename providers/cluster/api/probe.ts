@@ -1,4 +1,4 @@
-/** What is asked of the cluster in one go. */
+/** The scripts that query Nodes, API endpoints, controller leases and the pods of leaving hosts. */
 import { quote } from "../../formats/text/quote.ts";
 import { withFramedOutput, sideBySide } from "../host/framed-output.ts";
 import { printEmptyList } from "./json.ts";
@@ -11,29 +11,26 @@ const { word, field, within, each, labels, annotation, objectName, owner, condit
 const leaderRow = within(".metadata", objectName + annotation("leader", "control-plane.alpha.kubernetes.io/leader"));
 
 /**
- * `get_leases ARG…` lists Lease objects, and prints an empty list if the cluster has no such API, as 3.11. For a kind that it
- * does not know, `oc` would discard its cache and query every API group again. It must follow another `o get`, which
- * has put the list of groups into that cache.
+ * Defines `get_leases ARG…`, which lists Lease objects, or prints an empty list if the cluster lacks that API (as 3.11
+ * does). For an unknown kind, `oc` would discard its cache and query every API group again. Call it after another `o
+ * get`, which puts the list of API groups into that cache.
  */
 export const leasesShell = `get_leases() {
   groups=$(cat "$HOME"/.kube/cache/discovery/*/servergroups.json 2>/dev/null) || groups=$(o get --raw /apis) || return
   case $groups in *'"coordination.k8s.io"'*) o get leases "$@" ;; *) ${printEmptyList} ;; esac; }`;
 
-/** The controllers' leases, in both forms: `renewalsIn` reads the answer. */
+/** Queries the controllers' leases, both as annotations and as Lease objects. `renewalsIn` parses the output. */
 export const askLeases = `${leasesShell}
 checked leaders o get configmaps,endpoints -n kube-system -o ${rowsFormat(leaderRow)}
 checked leases get_leases -n kube-system -o json`;
 
-/** Nothing but who leads the controllers: cheap enough to be asked every second. */
+/** Queries only the controllers' leases, which is cheap enough to do every second. */
 export const leasesProbe = (): string => withFramedOutput(`${clusterShell}\n${askLeases}`);
 
-/** Up to so many Nodes, the pods of each are asked for on their own. */
+/** With more Nodes than this, all pods are listed in one query and split by Node on the host. */
 const mostAskedSingly = 4;
 
-/**
- * The parts `pods:<host>`. For many hosts all pods are listed once, each with its Node in front, and sorted out there.
- * @param names the names of their Nodes, where those differ
- */
+/** Prints a part `pods:<host>` for each host. @param names the Node name of each host whose Node has a different name */
 export function podsOfNodesShell(
   hosts: readonly string[],
   names: Readonly<Record<string, string>>,
@@ -77,15 +74,15 @@ const nodesPart = `checked nodes o get nodes -o ${rowsFormat(nodeRow)}`;
 const endpointsPart = "checked endpoints o get endpoints kubernetes -n default -o json";
 
 /**
- * What the cluster says of itself, asked on one master as system:admin. `leaving` hosts' pods are listed too.
- * @param nodes names of their Nodes, where those are others
+ * Queries the cluster on one master as system:admin, including the pods of the `leaving` hosts.
+ * @param nodes the Node name of each host whose Node has a different name
  */
 export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
   withFramedOutput(
     `${clusterShell}\n${sideBySide(`${nodesPart}\n${endpointsPart}`, `${askLeases}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
   );
 
-/** Single parts of `clusterProbe`, for a step that verifies its own effect. */
+/** The next three probes are single parts of `clusterProbe`, for steps that verify their own effect. */
 export const nodeListProbe = (): string => withFramedOutput(`${clusterShell}\n${nodesPart}`);
 export const endpointsProbe = (): string => withFramedOutput(`${clusterShell}\n${endpointsPart}`);
 export const podsProbe = (host: string, nodeName: string): string =>

@@ -1,4 +1,4 @@
-/** What is asked of the cluster for the proof, and what it answers. */
+/** Queries Node heartbeats, leases and Pending pods, to verify the cluster at the end of a run. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { parseJsonPart } from "./json.ts";
@@ -8,12 +8,12 @@ import { askLeases, leasesShell } from "./probe.ts";
 import { parsePodIdentity, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
 export interface NodeBeat {
-  /** As the cluster calls it. */
+  /** The Node's name in the cluster, which may differ from the name in the configuration. */
   readonly name: string;
   readonly ready: boolean;
-  /** When its kubelet was last heard, in milliseconds since the epoch by its own clock; 0: unknown. */
+  /** The kubelet's last heartbeat, in milliseconds since the epoch by the Node's clock, or 0 if unknown. */
   readonly heard: number;
-  /** What its condition says. */
+  /** The message of the Ready condition. */
   readonly message: string;
 }
 
@@ -22,9 +22,9 @@ export interface PendingPod {
   readonly name: string;
   readonly owner: string;
   readonly controller: string;
-  /** Has it a Node? */
+  /** The pod has been scheduled to a Node. */
   readonly placed: boolean;
-  /** The scheduler's reason, or that of its containers; empty where nobody gives one. */
+  /** Why the pod is Pending, according to the scheduler or its containers' status. It may be empty. */
   readonly reason: string;
 }
 
@@ -32,7 +32,7 @@ export interface ProofFacts {
   readonly nodes: readonly NodeBeat[];
   readonly leases: Renewals;
   readonly pending: readonly PendingPod[];
-  /** What could not be asked, one line each. */
+  /** One line for each query that failed. */
   readonly unknown: readonly string[];
 }
 
@@ -50,7 +50,7 @@ const pendingRow =
   within(".status", conditionFields("PodScheduled", "status", "message")) +
   within(".status", each(".containerStatuses", within(".state .waiting .reason", field("waiting", word(".")))));
 
-/** The API picks the Pending pods out of thousands. Later releases keep a Node's heartbeat in a lease. */
+/** The API server filters the Pending pods. Releases after 3.11 store a Node's heartbeat in a Lease. */
 export const proofProbe = (): string =>
   withFramedOutput(`${clusterShell}
 checked nodes o get nodes -o ${rowsFormat(nodeRow)}

@@ -11,7 +11,7 @@ import { ocFailure } from "./json.ts";
 
 const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;
 
-/** Its words are joined by `+`, which is read as a blank. Only the last word may contain blanks itself. */
+/** The words are joined by `+`, which is decoded as a space. Only the last word may contain spaces itself. */
 const field = (name: string, ...words: readonly string[]): string => `&${name}=${words.join("+")}`;
 
 const within = (path: string, body: string): string =>
@@ -22,7 +22,7 @@ const each = (path: string, body: string): string => `{{range ${path}}}${body}{{
 const pairs = (path: string, text: (key: string, value: string) => string): string =>
   each(`$key, $value := ${path}`, text("{{urlquery $key}}", "{{urlquery $value}}"));
 
-/** The pieces of a row's template. */
+/** The building blocks of a row's template. */
 export const rowTemplate = {
   word,
   field,
@@ -32,20 +32,17 @@ export const rowTemplate = {
   labels: (name: string, path: string): string => pairs(path, (key, value) => field(name, key, value)),
   annotation: (name: string, key: string): string => within(".annotations", field(name, word(`index . "${key}"`))),
   requirement: `${word(".key")}+${word(".operator")}${each(".values", "+{{urlquery .}}")}`,
-  /** Only inside `.metadata`, as is `owner`. */
+  /** This and `owner` must be used inside `.metadata`. */
   objectName: field("namespace", word(".namespace")) + field("name", word(".name")),
   owner: each(".ownerReferences", `{{if .controller}}${field("owner", word(".kind"), word(".name"))}{{end}}`),
   conditions: within(".status", each(".conditions", field("is", word(".type"), word(".status"), word(".reason")))),
 };
 
-/** The quoted argument of `oc get -o`. The output ends with a line of its own: an answer without it was cut off. */
+/** Returns the quoted argument of `oc get -o`. The output's last line is `end`, so that truncation can be detected. */
 export const rowsFormat = (row: string): string =>
   quote(`go-template={{range .items}}row${row}{{"\\n"}}{{end}}end{{"\\n"}}`);
 
-/**
- * The same for a list of several kinds, each with its own row. Listing them together saves starts of `oc`, each of
- * which costs a quarter of a second of CPU.
- */
+/** Like `rowsFormat`, for several kinds in one query. Each start of `oc` that this saves costs 0.25 s of CPU. */
 export const rowsByKindFormat = (kinds: readonly { readonly kind: string; readonly row: string }[]): string =>
   rowsFormat(
     field("kind", word(".kind")) + kinds.map(({ kind, row }) => `{{if eq .kind "${kind}"}}${row}{{end}}`).join(""),
@@ -66,10 +63,10 @@ export function parseRowsPart<T>(part: OutputPart | undefined, parse: (row: URLS
   return "unknown" in lines ? lines : lines.map((line) => parse(new URLSearchParams(line)));
 }
 
-/** Parses each row of the parts with this name. With `kinds`, only those rows of a `rowsByKindFormat`. */
+/** Parses each row of the parts with this name. `kinds` selects rows that were printed by `rowsByKindFormat`. */
 export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, kinds?: readonly string[]) => T[];
 
-/** Unknown unless every part of the answer is a complete list. @param required a part that must be there */
+/** Returns `unknown` unless every part of the output is a complete list. @param required a part that must be present */
 export function readRows(stdout: string, required: string): RowReader | Unknown {
   const linesByPart = new Map<string, string[]>();
   for (const [name, part] of parseFramesInOrder(stdout)) {
@@ -84,7 +81,7 @@ export function readRows(stdout: string, required: string): RowReader | Unknown 
       .map((line) => parse(new URLSearchParams(line)));
 }
 
-/** The words of each field with this name. */
+/** Returns the words of each field with this name. */
 export const fieldWords = (row: URLSearchParams, name: string): string[][] =>
   row.getAll(name).map((text) => text.split(" "));
 

@@ -8,14 +8,13 @@ export const sdnNamespace = "openshift-sdn";
 
 export interface SdnPod {
   readonly name: string;
-  /** The name of its Node. */
   readonly node: string;
   /** The pod has no readiness probe, so this only means that its container runs. */
   readonly ready: boolean;
 }
 
 export interface SdnFacts {
-  /** Without those that are being deleted. */
+  /** Terminating pods are not included. */
   readonly pods: readonly SdnPod[];
 }
 

@@ -33,10 +33,10 @@ const endpointsRow =
   within(".metadata", field("name", `${word(".namespace")}/${word(".name")}`)) +
   each(".subsets", [".addresses", ".notReadyAddresses"].map((list) => each(list, field("ip", word(".ip")))).join(""));
 
-/** Each may take two seconds if a name server is down. */
+/** Each DNS lookup may take two seconds if a name server is down. */
 const mostNames = 25;
 
-/** Undefined if no volume needs it. */
+/** Returns undefined if there is no server name to resolve and no GlusterFS volume. */
 export function serverProbe(sources: readonly RemoteSources[]): string | undefined {
   const hosts = new Set(sources.flatMap(({ servers }) => servers.map(({ host }) => host)));
   const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, mostNames);

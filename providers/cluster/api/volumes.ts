@@ -6,7 +6,7 @@ import { type Labels, type Requirement, meetsRequirement, requirementSchema } fr
 import { parseJsonAs } from "./json.ts";
 import { fieldWords, rowTemplate } from "./rows.ts";
 
-/** A Node must meet all requirements of one term. No terms: any Node. */
+/** A Node must meet all requirements of at least one term. If there are no terms, every Node matches. */
 export type NodeTerms = readonly (readonly Requirement[])[];
 
 export interface HostPath {
@@ -24,19 +24,19 @@ export interface RemoteSources {
 
 export interface PersistentVolume extends RemoteSources {
   readonly name: string;
-  /** `namespace/name`; empty if it is not claimed. */
+  /** The claim as `namespace/name`, or empty if the volume is not claimed. */
   readonly claim: string;
   /** Set for a `local` or `hostPath` volume. */
   readonly onHost: (HostPath & { readonly kind: "local" | "hostPath" }) | undefined;
   readonly affinity: NodeTerms;
-  /** The values of its labels and annotations: provisioners of host folders record their Node there. */
+  /** The values of the volume's labels and annotations. Provisioners of host folders record the Node's name in these. */
   readonly hints: readonly string[];
 }
 
 export interface PodVolumes extends RemoteSources {
   /** The host's folders and files that a container may write to. */
   readonly writablePaths: readonly HostPath[];
-  /** Each as `namespace/name`. */
+  /** The names have the form `namespace/name`. */
   readonly claims: readonly { readonly name: string; readonly isWritable: boolean }[];
 }
 
@@ -54,7 +54,7 @@ const remoteSources = [
   within(".glusterfs", field("gluster", word(".endpointsNamespace"), word(".endpoints"))),
 ].join("");
 
-/** Inside a NodeSelector. `matchFields` can only select `metadata.name`. */
+/** This must be used inside a NodeSelector. `matchFields` can only select `metadata.name`. */
 export const nodeTermsTemplate = each(
   "$n, $term := .nodeSelectorTerms",
   ["$term.matchExpressions", "$term.matchFields"]
@@ -67,7 +67,7 @@ const writableMounts = each(
   `{{if .readOnly}}{{else}}${field("mount", word(".name"), word(".subPath"))}{{end}}`,
 );
 
-/** Inside a pod's spec. */
+/** This must be used inside a pod's spec. */
 export const podVolumesTemplate = [
   each(".containers", writableMounts),
   each(".initContainers", writableMounts),
@@ -79,7 +79,7 @@ export const podVolumesTemplate = [
   ),
 ].join("");
 
-/** No Node has a longer name. */
+/** Longer values are skipped, since a Node's name has at most 253 characters. */
 const hints = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
 
 export const volumeRow = [
@@ -121,7 +121,7 @@ export const meetsNodeTerms = (terms: NodeTerms, node: { readonly name: string; 
     ),
   );
 
-/** @param namespace where Gluster's Endpoints are, unless the volume says otherwise */
+/** @param namespace the namespace of the GlusterFS Endpoints, unless the volume specifies another */
 const parseRemoteSources = (row: URLSearchParams, namespace: string): RemoteSources => ({
   servers: fieldWords(row, "server").map(([protocol = "", host = ""]) => ({ protocol, host: addressOfInput(host) })),
   glusterEndpoints: fieldWords(row, "gluster").map(([own = "", name = ""]) => `${own || namespace}/${name}`),

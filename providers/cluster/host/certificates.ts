@@ -25,7 +25,7 @@ export interface CertificateList {
 export interface PendingRequest {
   readonly name: string;
   readonly requestor: string;
-  /** ISO 8601. */
+  /** An ISO 8601 timestamp. */
   readonly created: string;
 }
 
@@ -42,7 +42,7 @@ const certificateGlobs = [
 ];
 const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
 
-/** Each part has a path on its first line. @param more further files, which the master's configuration refers to */
+/** Each part has a path on its first line. @param extraPaths further files that the master's configuration refers to */
 export const hostCertificatesProbe = (more: readonly string[]): string =>
   withFramedOutput(`${onlyCertificatesShell}
 in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
@@ -67,7 +67,7 @@ ${Object.entries(certificateSecrets)
   .join("\n")}
 value complete yes`);
 
-/** Parses the answer to either probe. */
+/** Parses the output of `hostCertificatesProbe` or `secretCertificatesProbe`. */
 export function parseCertificateList(stdout: string): CertificateList | Unknown {
   const all = parseFramesInOrder(stdout);
   if (!all.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };

@@ -1,6 +1,6 @@
 /**
- * Searches the cluster's objects for the leaving hosts. Objects and keys come back, never a value. A namespace or kind
- * that the cluster lacks is no error.
+ * Searches the cluster's objects for references to leaving hosts. Only object names and keys leave the host, never
+ * values, which is why this search has its own template. A missing namespace or kind is not an error.
  */
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
@@ -8,21 +8,21 @@ import { leasesShell } from "../api/probe.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 
-/** An object that names a leaving host. */
+/** An object that refers to a leaving host. */
 export interface ObjectMention {
   readonly leaving: string;
-  /** `Endpoints`, `ConfigMap`, `Lease`, `DaemonSet`, …; `object` when the cluster did not say. */
+  /** For example `Endpoints` or `ConfigMap`. It is `object` if the API did not report a kind. */
   readonly kind: string;
-  /** Empty for what belongs to the whole cluster. */
+  /** Empty for a cluster-scoped object. */
   readonly namespace: string;
   readonly name: string;
-  /** Where in it: `addresses`, `leader`, `args`, a key of a ConfigMap, a variable of a container. */
+  /** Where the reference is: `addresses`, `leader`, `args`, a ConfigMap key or an environment variable. */
   readonly key: string;
 }
 
 export interface ClusterLeftovers {
   readonly named: readonly ObjectMention[];
-  /** What could not be asked, one line each. */
+  /** One line for each query that failed. */
   readonly unknown: readonly string[];
 }
 
@@ -40,13 +40,13 @@ const data = `{{range $k, $v := $i.data}}${row("{{$k}}", '{{printf "%q" $v}}')}{
 
 interface ObjectQuery {
   readonly what: string;
-  /** Words for `oc get`. */
+  /** The arguments of `oc get`. */
   readonly ask: readonly string[];
-  /** What `-f -` reads. */
+  /** The standard input, for `-f -`. */
   readonly input?: string;
 }
 
-/** One call of `oc`, which costs a second on a busy master. */
+/** Each query is one call of `oc`, which takes a second on a busy master. */
 const listQuery = (kinds: string, namespace: string, template: string): ObjectQuery => ({
   what: `${kinds} -n ${namespace}`,
   ask: [kinds, "-n", namespace, "-o", each(template)],
@@ -73,11 +73,11 @@ const consoleConfigMaps = [
   { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
 ];
 
-/** Consoles and monitoring name the first master if the cluster was set up with it as the public name. */
+/** The consoles and monitoring refer to the first master if its name was the cluster's public name at installation. */
 const consoleQueries: readonly ObjectQuery[] = [
   {
     what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
-    // only a file lets one call of `oc` get objects from several namespaces
+    // One call of `oc` can only get objects from several namespaces if they are listed in a file.
     ask: ["-f", "-", "--ignore-not-found", "-o", each(data)],
     input: JSON.stringify({
       apiVersion: "v1",
@@ -95,7 +95,7 @@ const consoleQueries: readonly ObjectQuery[] = [
   },
 ];
 
-/** A holder is `host_uuid`: without the uuid it ends where the host's name does. */
+/** A sed script that reduces a lease holder (`host_uuid`) to the host name, so that the host's pattern matches. */
 const holders = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
 
 const queriesShell = (some: readonly ObjectQuery[]): string =>
@@ -103,7 +103,7 @@ const queriesShell = (some: readonly ObjectQuery[]): string =>
     .map(({ what, ask, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${ask}`)
     .join("\n  ");
 
-/** @param leaving in the order the reader is given their names */
+/** @param leaving must be in the same order as the names that are passed to `clusterLeftovers` */
 export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {
   const filters = leaving.map(
     ({ short }, n) =>
@@ -127,7 +127,7 @@ leftovers() {
 part cluster leftovers`);
 }
 
-/** Reads the output of `clusterLeftoversScript`; malformed lines are ignored. */
+/** Parses the output of `clusterLeftoversScript`. Malformed lines are ignored. */
 export function clusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);
@@ -150,7 +150,7 @@ export function clusterLeftovers(stdout: string, leaving: readonly string[]): Cl
   const unknown = lines.flatMap((line) =>
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
   );
-  // two queries run at a time, so their answers are sorted: the same cluster must read the same
+  // Two queries run in parallel, so the results are sorted to make their order stable.
   const inOrder = <T>(some: readonly T[]): T[] =>
     some.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {

@@ -1,24 +1,23 @@
-/** A place that still names a host, and what becomes of it. */
+/** A remaining reference to a leaving host, and how it gets removed. */
 
 export type FindingOutcome = { readonly fixedBy: string } | { readonly left: string };
 
-/** One place that names a leaving host. */
 export interface Finding {
-  /** Who is named. */
+  /** The host that is referred to. */
   readonly leaving: string;
-  /** The host it was found on; `the cluster` for its objects. */
+  /** The host on which the reference was found, or `the cluster` for an API object. */
   readonly on: string;
-  /** A path, or `Endpoints default/kubernetes (addresses)`. */
+  /** A file's path, or an object such as `Endpoints default/kubernetes (addresses)`. */
   readonly what: string;
-  /** From 1; empty for objects. */
+  /** Line numbers, starting at 1. Empty for an API object. */
   readonly lines: readonly number[];
-  /** The type of the resource that takes it out, or what the administrator does. */
+  /** The type of the resource that removes the reference, or the manual step for the administrator. */
   readonly outcome: FindingOutcome;
-  /** The program on a staying host that reaches the API only through the leaving one. */
+  /** The program on a remaining host that can only reach the API through the leaving host. */
   readonly asks?: Asker;
   /** Nothing uses the reference, so nothing has to be done about it. */
   readonly isHarmless?: true;
 }
 
-/** The kubelet; this program's own `oc` on a master; the master's API and controllers. */
+/** `oc` means this program's own calls of `oc` on a master. `controllers` includes the master's API server. */
 export type Asker = "kubelet" | "oc" | "controllers";

@@ -1,6 +1,6 @@
 /**
- * Searches one host's files for the leaving hosts. Only line numbers come back, since the lines hold secrets. The
- * search is bounded in paths, file size, findings and time.
+ * Searches one host's files for references to leaving hosts. Only line numbers leave the host, since the lines may hold
+ * secrets. The search is limited to known paths, and by file size, number of findings and time.
  */
 import type { Unreachable } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
@@ -12,13 +12,13 @@ import type { ClusterLeftovers } from "./cluster.ts";
 import { type KubeconfigFacts, kubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
 import { knownGlobs, kubeconfigGlobs } from "./places.ts";
 
-/** Who still names the hosts that leave. */
+/** The remaining references to leaving hosts. */
 export interface Leftovers {
   readonly hosts: Readonly<Record<string, HostLeftovers | Unreachable>>;
   readonly cluster: ClusterLeftovers | Unreachable;
 }
 
-/** A file that names a leaving host; lines from 1. */
+/** A file that refers to a leaving host. Line numbers start at 1. */
 export interface FileMention {
   readonly leaving: string;
   readonly path: string;
@@ -27,30 +27,29 @@ export interface FileMention {
 
 export interface HostLeftovers {
   readonly named: readonly FileMention[];
-  /** Files of those places that were not looked into, with the reason. */
+  /** The files that could not be searched, each with the reason. */
   readonly unread: readonly string[];
-  /** Why the look ended early; empty when it did not. */
+  /** Why the search stopped early, or empty if it finished. */
   readonly cut: string;
-  /** Names by which its kubelet and `oc` reach the API; absent: none, or none that resolves. */
+  /** The API's host names in the kubeconfigs of the kubelet and `oc`. Undefined if there is none that resolves. */
   readonly api?: readonly ApiName[];
-  /** Where its kubeconfigs lead; absent: it has none, or none that is understood. */
+  /** The servers in the host's kubeconfigs. Undefined if it has no kubeconfig that can be parsed. */
   readonly kubeconfigs?: readonly KubeconfigFacts[];
 }
 
-/** What a name resolves to on that host. */
+/** A name and the addresses that it resolves to on the searched host. */
 export interface ApiName {
   readonly name: string;
   readonly addresses: readonly string[];
 }
 
-/** The most findings of one host. */
 const most = 200;
-/** Seconds after which the search ends, and says so. */
+/** After this time, the search stops and reports that it is incomplete. */
 const searchSeconds = 15;
 
 /**
- * @param leaving what is looked for, of each host that leaves, in the order the reader is given their names
- * @param root put in front of every place; for tests
+ * @param leaving the patterns to search for, in the same order as the names that are passed to `hostLeftovers`
+ * @param root a prefix for every path, for tests
  */
 export function hostLeftoversScript(leaving: readonly HostPatterns[], root = ""): string {
   const looks = leaving.map(
@@ -124,7 +123,7 @@ const unreadReasons: Readonly<Record<string, string>> = {
   "odd-name": "has a name that is no plain text",
 };
 
-/** Reads the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
+/** Parses the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
 export function hostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
   const text = Buffer.from(parseFramedOutput(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
   const lines = text.split("\n").slice(0, 2000);

@@ -1,25 +1,24 @@
-/** Which API the kubeconfigs of a host lead to, asked so that no key, token or name of a user comes back. */
+/** Finds the API server that each kubeconfig on a host uses. No key, token or user credential leaves the host. */
 import { parse } from "yaml";
 import { z } from "zod";
 import { escapeControls } from "../../formats/text/quote.ts";
 
-/** The server of a kubeconfig's current context. A file may name other servers too, as 3.11's own do. */
+/** The server of a kubeconfig's current context. The file may list other servers too, as those that 3.11 writes do. */
 export interface KubeconfigFacts {
   readonly path: string;
-  /** Its name in the file, as `oc config set-cluster` wants it. */
+  /** The cluster's name in the file, which `oc config set-cluster` needs. */
   readonly cluster: string;
-  /** `https://lb-0.example.com:8443` */
+  /** For example `https://lb-0.example.com:8443`. */
   readonly server: string;
-  /** From 1; several where two clusters of the file have the same server. */
+  /** Line numbers, starting at 1. There are several if two clusters in the file have the same server. */
   readonly lines: readonly number[];
 }
 
-/** Files of one host that are read at most. */
 const most = 30;
 
 /**
- * `kubeconfigs FILE…` prints each path (without $root) and the file, with all values blanked but those that say where
- * it leads. Comments and lines that are not `key: value` are emptied, so that the line numbers stay.
+ * Defines `kubeconfigs FILE…`, which prints each path (without $root) and the file. It blanks all values except those
+ * needed to find the server. Comments and lines that are not `key: value` are emptied, which preserves line numbers.
  */
 export const kubeconfigsShell = String.raw`kubeconfigs() { [ $# != 0 ] || return 0; root=$root awk '
 function shown(line,  out, before, key, name, value) {
@@ -36,7 +35,6 @@ function shown(line,  out, before, key, name, value) {
 FNR == 1 { if (++files > ${most}) exit; print "file " substr(FILENAME, length(ENVIRON["root"]) + 1) }
 FNR <= 2000 { print shown($0) }' "$@"; }`;
 
-/** Printable, and of a length that can be shown. */
 const shown = z.string().regex(/^[\x21-\x7e]{1,300}$/);
 const kubeconfigSchema = z.object({
   "current-context": z.string().min(1),
@@ -44,7 +42,7 @@ const kubeconfigSchema = z.object({
   clusters: z.array(z.object({ name: shown, cluster: z.object({ server: shown.optional() }) })),
 });
 
-/** Reads what `kubeconfigs` printed. A file that is not understood is left out. */
+/** Parses the output of `kubeconfigs`. A file that cannot be parsed is skipped. */
 export function kubeconfigFacts(text: string): KubeconfigFacts[] {
   const files = `\n${text}`.split("\nfile /").slice(1, most + 1);
   return files.flatMap((file): KubeconfigFacts[] => {
@@ -78,7 +76,7 @@ function currentServer(yaml: string): { cluster: string; server: string } | unde
 
 function parseYaml(yaml: string): unknown {
   try {
-    // every value a text: a cluster may be called 311
+    // The failsafe schema reads every value as a string, since a cluster may be named 311.
     return parse(yaml, { schema: "failsafe", logLevel: "silent" });
   } catch {
     return undefined;

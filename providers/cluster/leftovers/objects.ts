@@ -1,8 +1,8 @@
-/** Advice for objects of the cluster that still name a leaving host, and that no resource edits. */
+/** Advice for API objects that still refer to a leaving host, and that no resource edits. */
 import { sh } from "../../formats/text/quote.ts";
 import type { ObjectMention } from "./cluster.ts";
 
-/** The object as arguments of `oc`. */
+/** Returns the `oc` arguments that identify the object. */
 export const objectWords = ({ kind, namespace, name }: ObjectMention): string[] => [
   kind.toLowerCase(),
   name,
@@ -11,7 +11,7 @@ export const objectWords = ({ kind, namespace, name }: ObjectMention): string[] 
 
 interface KnownObject {
   readonly is: (mention: ObjectMention) => boolean;
-  /** Without the command that opens the object in an editor. */
+  /** The advice, without the `oc edit` command that precedes it. */
   readonly advice: (mention: ObjectMention) => string;
 }
 
@@ -25,7 +25,7 @@ const forBrowsers =
 const consoleOf = (namespace: string): string =>
   `put there ${forBrowsers}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
 
-/** The first that fits counts. */
+/** The first match is used. */
 const knownObjects: readonly KnownObject[] = [
   {
     is: isIn("kube-service-catalog"),

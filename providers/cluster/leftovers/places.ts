@@ -1,37 +1,35 @@
-/** The files that may name a master, each with advice for a mention that no resource removes. */
+/** The files that may refer to a master, each with advice for a reference that no resource removes. */
 import { globExpression, sh } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
-/** Where the API is reached without the hosts that leave. */
+/** A URL of the API that does not depend on the leaving hosts. */
 export interface ApiUrl {
-  /** `https://lb-0.example.com:8443`; with `<name of the API>` in it where no name is proved. */
+  /** For example `https://lb-0.example.com:8443`. It contains `<name of the API>` if no name could be verified. */
   readonly url: string;
-  /** What to put there, and how that is found out; empty where a name is proved. */
+  /** Explains how to fill in the placeholder in `url`. Empty if there is no placeholder. */
   readonly gap: string;
 }
 
-/** What is known where a place's advice is asked for. */
 export interface AdviceFacts {
   readonly path: string;
-  /** The host that leaves. */
   readonly leaving: string;
   readonly api: ApiUrl;
-  /** The node service there: `origin-node`, or `atomic-openshift-node`. */
+  /** The host's node service: `origin-node` or `atomic-openshift-node`. */
   readonly unit: string;
-  /** For a kubeconfig: the cluster of its current context. Absent if the file is not understood. */
+  /** For a kubeconfig, the cluster of its current context. Undefined if the file cannot be parsed. */
   readonly kubeconfig?: { readonly cluster: string; readonly isCurrent: boolean };
 }
 
 interface KnownPlace {
-  /** Absolute; `*` is anything but a slash. */
+  /** Absolute paths, in which `*` matches anything but a slash. */
   readonly globs: readonly string[];
-  /** What the administrator does, as an imperative without the place. */
+  /** Returns an instruction for the administrator. The caller adds the file's location. */
   advice(facts: AdviceFacts): string;
 }
 
 const oneByOne = "one master at a time, each ready before the next";
 
-/** Uses KUBECONFIG, since `oc config` of 3.11 names its option differently. `then` says how the file is read anew. */
+/** Uses KUBECONFIG, since 3.11's `oc config` has a different flag for the file. `reload` says how to apply the edit. */
 function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, then: string): string {
   if (kubeconfig?.isCurrent === false)
     return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
@@ -40,7 +38,7 @@ function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, then: string):
   return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${set("<its name>")}\` there${api.gap}${then}`;
 }
 
-/** The first that fits a path counts. */
+/** The first entry that matches a path is used. */
 const knownPlaces: readonly KnownPlace[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
@@ -153,15 +151,13 @@ const knownPlaces: readonly KnownPlace[] = [
   },
 ];
 
-/** Every glob, for the script. */
 export const knownGlobs: readonly string[] = [...new Set(knownPlaces.flatMap((place) => place.globs))];
 
-/** What to do about a line there that no resource takes out. */
+/** Returns the advice for a line in this file that no resource removes. */
 export const adviceFor = (facts: AdviceFacts): string =>
   knownPlaces.find((place) => place.globs.some((glob) => globExpression(glob).test(facts.path)))?.advice(facts) ??
   "change that line by hand";
 
-/** Where kubeconfigs lie. */
 export const kubeconfigGlobs: readonly string[] = knownGlobs.filter((glob) => /kube(?:config$|\/)/.test(glob));
 
 export const isKubeconfig = (path: string): boolean => kubeconfigGlobs.some((glob) => globExpression(glob).test(path));

@@ -1,4 +1,4 @@
-/** The images that a master's node needs, as a remaining master has them, and the commands that pull them. */
+/** Finds the images that a master's node needs by querying a remaining master, and builds the commands that pull them. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
@@ -19,9 +19,9 @@ else runtime=docker; inspect() { timeout 20 docker inspect --type=image "$1"; };
 export const isImageName = (text: string): boolean => /^\w[\w./:@-]{0,399}$/.test(text);
 
 export interface NodeImages {
-  /** The kubelet's image for pod sandboxes; absent if it sets none. */
+  /** The kubelet's image for pod sandboxes. Undefined if the kubelet sets none. */
   readonly pod?: string;
-  /** Those of the DaemonSets that openshift-ansible runs on every node. */
+  /** The images of the DaemonSets that openshift-ansible runs on every node. */
   readonly daemons: readonly string[];
 }
 
@@ -33,7 +33,7 @@ const daemonSetRow =
   within(".metadata", field("name", word(".name"))) +
   within(".spec .template .spec", each(".containers", field("image", word(".image"))));
 
-/** The kubelet's argument has `imageConfig.format` with its variables expanded, or the value that overrides it. */
+/** The sandbox image is read from the kubelet's arguments, where `imageConfig.format` is already expanded or overridden. */
 export const nodeImagesProbe = (): string =>
   withFramedOutput(`${clusterShell}
 sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
@@ -54,19 +54,19 @@ export function parseNodeImages(stdout: string): NodeImages | Unknown {
   return { ...(pod !== undefined && { pod }), daemons: [...new Set(daemons.flat())].slice(0, 20) };
 }
 
-/** One part for each image, named by its position. The tools' formats differ, so only the references are kept. */
+/** Prints one part for each image, named by its index. docker and crictl differ in format, so it keeps only the digests. */
 export const digestsProbe = (images: readonly string[]): string =>
   withFramedOutput(`${imageShell}
 digests() { inspect "$1" 2>/dev/null | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
 ${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); done`}`);
 
-/** Image → `repository@sha256:…`. An image that was loaded from a file has no digest. */
+/** Maps each image to `repository@sha256:…`. An image that was loaded from a file has no digest. */
 export function parseDigests(stdout: string, images: readonly string[]): Map<string, string> {
   const parts = parseFramedOutput(stdout);
   return new Map(
     images.flatMap((image, at) => {
       const repository = repositoryOfImage(image);
-      // docker prefixes a short name with the registry that it came from
+      // docker prefixes a short name with the registry that the image came from.
       const pinned = partLines(parts.get(String(at))).find(
         (line) =>
           isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
@@ -78,7 +78,7 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
 
 export const isPinnedImage = (image: string): boolean => image.includes("@");
 
-/** crictl cannot tag; openshift-ansible installs skopeo with CRI-O. @param pinned the same image by its digest */
+/** crictl cannot tag, so skopeo is used, which openshift-ansible installs with CRI-O. @param pinned the image by digest */
 export function pullCommand(tool: ImageTool, image: string, pinned: string | undefined): string {
   if (pinned === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
   return tool === "docker"

@@ -1,7 +1,7 @@
 /** The objects of a small cluster, for the fake API. Some have every field that the probes read, and some have none. */
 import type { ApiObject } from "../../checks/dependents/fake-api.ts";
 
-/** It is in a pod's spec and in a ConfigMap's data. */
+/** This value is in a pod's spec and in a ConfigMap's data, and must never appear in a probe's output. */
 export const canarySecret = "CANARYpassword";
 export const heartbeat = "2026-01-01T00:00:00Z";
 export const renewTime = "2026-01-01T00:00:07.000000Z";
@@ -138,7 +138,7 @@ export const clusterObjects: readonly ApiObject[] = [
   object("NetNamespace", "default"),
 ];
 
-/** 3.11 does not have these. */
+/** 3.11 has no Lease objects. */
 export const leaseObjects: readonly ApiObject[] = [
   object("Lease", "kube-system/kube-scheduler", { spec: { holderIdentity: "m3", renewTime } }),
   object("Lease", "kube-system/unused", { spec: {} }),

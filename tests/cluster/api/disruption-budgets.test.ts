@@ -43,8 +43,8 @@ const facts = (found: ReturnType<typeof budgetFacts>): PdbFacts =>
 const read = (budgets?: string, pods?: string): PdbFacts => facts(budgetFacts(answer(budgets, pods), [node]));
 const parsed = (item: object): Pdb => read(listOf(item)).budgets[0] ?? assert.fail("no budget");
 
-describe("what is read", () => {
-  it("of a budget: its numbers, what it wants, and its selector", () => {
+describe("parsing the output of the PDB probe", () => {
+  it("reads a PDB's counts, rule and selector", () => {
     const [web, expr] = read().budgets;
     assert.deepEqual(web, {
       namespace: "demo",
@@ -63,7 +63,7 @@ describe("what is read", () => {
       { key: "x", operator: "Exists", values: [] },
     ]);
   });
-  it("of a budget without a status: nothing is allowed; without a selector: nothing is selected", () => {
+  it("a PDB without a status allows no eviction, and one without a selector selects nothing", () => {
     const none = read().budgets[3];
     assert.deepEqual(
       [none?.allowed, none?.wants, none?.empty, none?.selector],
@@ -83,7 +83,7 @@ describe("what is read", () => {
     }
     assert.equal(selectsPod(of("policy/v1"), { namespace: "other" }, new Map()), false);
   });
-  it("of pods: their labels, and whether they were told to end", () => {
+  it("reads the labels of pods, and whether they are terminating", () => {
     assert.deepEqual(
       read().pods,
       new Map([
@@ -107,7 +107,7 @@ describe("what is read", () => {
       ]),
     );
   });
-  it("of Jobs: those that are not over, where somebody asked", () => {
+  it("reads the unfinished Jobs, if Jobs were queried", () => {
     const conditions = { done: "Complete True ", bad: "Failed True ", going: "Failed False ", held: "Suspended True " };
     const rows = Object.entries(conditions).map(([name, is]) => rowOf({ namespace: "demo", name, is }));
     const asked = probed({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: rowsPart(...rows) });
@@ -116,21 +116,21 @@ describe("what is read", () => {
     const none = probed({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
     assert.deepEqual(budgetFacts(none, [node]), { unknown: "jobs: Forbidden" });
   });
-  it("no budgets and no pods", () =>
+  it("accepts empty lists of PDBs and pods", () =>
     assert.deepEqual(read(listOf(), "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
-  it("a warning in front of the answer is none of it", () => {
+  it("ignores warnings before and after the JSON", () => {
     const warned = `Warning: policy/v1beta1 PodDisruptionBudget is deprecated in v1.21+, unavailable in v1.25+\n${budgetsText}Warning: {another}\n`;
     assert.deepEqual(read(warned), read());
   });
-  it("names that a terminal would take for orders stay data", () =>
+  it("keeps terminal control characters in names unchanged", () =>
     assert.equal(parsed(pdb("\x1b[2J", {})).name, "\x1b[2J"));
 });
 
-describe("what is not understood is not known", () => {
+describe("invalid output makes the facts unknown", () => {
   const cases: [what: string, stdout: string, told: RegExp][] = [
     ["no answer at all", "", /^budgets: no answer$/],
     [
-      "oc that failed",
+      "an error of oc",
       answer("error: You must be logged in\x07", "", 1),
       /^budgets: error: You must be logged in\\x07$/,
     ],
@@ -153,9 +153,9 @@ describe("what is not understood is not known", () => {
       const found = budgetFacts(stdout, [node]);
       assert.match("unknown" in found ? found.unknown : "it was understood", expected);
     });
-  it("a node that was asked for and did not come back", () =>
+  it("the pods of a queried node are missing", () =>
     assert.deepEqual(budgetFacts(answer(), [node, other]), { unknown: `pods of ${other}: no answer` }));
-  it("no answer makes it throw", () =>
+  it("the parser never throws", () =>
     fc.assert(
       fc.property(fc.json(), fc.string(), (budgets, pods) => {
         budgetFacts(answer(`{\n"items": [${budgets}]\n}\n`, `row&${pods}\nend\n`), [node]);
@@ -163,7 +163,7 @@ describe("what is not understood is not known", () => {
     ));
 });
 
-describe("what a budget selects", () => {
+describe("the pods that a PDB selects", () => {
   const labels = new Map([
     ["app", "web"],
     ["tier", "front"],
@@ -205,7 +205,7 @@ describe("what a budget selects", () => {
     });
 });
 
-it("every node is asked for, its name quoted, and nothing but read", () => {
+it("the probe queries every node, quotes its name, and only reads", () => {
   const script = budgetProbe([node, "m'; reboot"]);
   assert.match(script, /--field-selector 'spec\.nodeName=master-3\.example\.com' /);
   assert.match(script, /--field-selector 'spec\.nodeName=m'\\''; reboot' /);

@@ -23,7 +23,7 @@ afterEach(() => host.remove());
 const kubectl = join(kubernetes()?.folder ?? "", "kubectl");
 describe("the lab's kubectl", () => {
   let api: Server;
-  /** Evictions that the budget allows; pods that are left. */
+  /** The number of evictions that the PDB allows, and the pods that are still on the node. */
   let allowed = 0;
   let left: string[] = [];
   const podOf = (name: string) => ({
@@ -164,7 +164,7 @@ describe("the lab's kubectl", () => {
     return "unknown" in found ? assert.fail(found.unknown) : found;
   };
 
-  it("answers what is asked about budgets and labels", async () => {
+  it("lists PDBs and pod labels", async () => {
     const { code, stdout } = await host.run(budgetProbe([node]));
     assert.equal(code, 0);
     const { budgets: found, pods } = read(stdout);
@@ -186,18 +186,18 @@ describe("the lab's kubectl", () => {
     );
     assert.deepEqual(found[1]?.selector?.requirements[0]?.values, ["a|b\nc;,:= +%", "end"]);
   });
-  it("that gets no answer gives no budgets", async () => {
+  it("reports the PDBs as unknown if the API is down", async () => {
     await new Promise((resolve) => api.close(resolve));
     const found = budgetFacts((await host.run(budgetProbe([node]))).stdout, [node]);
     assert.match("unknown" in found ? found.unknown : "", /^budgets: .*refused/);
   });
-  it("drains", async () => {
+  it("drains a node", async () => {
     allowed = 2;
     const { code, stdout } = await beginDrainScript(host, evictScript(node, ["--ignore-daemonsets"], 10), "sh").ended;
     assert.equal(code, 0, stdout);
     assert.deepEqual(left, []);
   });
-  it("says what blocks it, and ends with 1 when its time is over", async () => {
+  it("reports what blocks the drain, and exits with 1 after the timeout", async () => {
     allowed = 1;
     const { code, stdout } = await beginDrainScript(host, evictScript(node, ["--ignore-daemonsets"], 2), "sh").ended;
     assert.equal(code, 1);

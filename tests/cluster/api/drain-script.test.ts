@@ -1,4 +1,4 @@
-/** The drain and the queries of PodDisruptionBudgets, run by real shells with a fake oc. */
+/** Runs the scripts that drain a node and delete finished pods in real shells, with a fake `oc`. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
@@ -24,7 +24,7 @@ for (const shell of shells)
   describe(`a drain under ${shell}`, () => {
     const script = evictScript(node, ["--ignore-daemonsets", "--force"], 300);
 
-    it("is oc's, with what was ordered, as system:admin, writing nothing", async () => {
+    it("runs oc as system:admin with the given flags and an unwritable HOME", async () => {
       host.fake("oc", 'echo "$KUBECONFIG $HOME $*"; echo "pod/web-1 evicted" >&2');
       const { code, stdout } = await beginDrainScript(host, script, shell).ended;
       assert.equal(code, 0);
@@ -33,14 +33,14 @@ for (const shell of shells)
         `/etc/origin/master/admin.kubeconfig /proc/self adm drain ${node} --ignore-daemonsets --force --timeout=300s\npod/web-1 evicted\n`,
       );
     });
-    it("ends as oc ends, though nobody ends our input", async () => {
+    it("exits with the status of oc, even while standard input stays open", async () => {
       host.fake("oc", 'echo "error: unable to drain node" >&2; exit 1');
       assert.deepEqual(await beginDrainScript(host, script, shell).ended, {
         code: 1,
         stdout: "error: unable to drain node\n",
       });
     });
-    it("ends when nobody is there any more who wanted it", async () => {
+    it("stops oc when standard input closes", async () => {
       host.fake("oc", 'echo $$ >"$HERE/pid"; exec sleep 60');
       const { child, ended } = beginDrainScript(host, script, shell);
       await until(() => host.read("pid") !== "");
@@ -50,9 +50,9 @@ for (const shell of shells)
       assert.equal((await ended).code, 143);
       assert.throws(() => process.kill(pid, 0), /ESRCH/);
     });
-    it("leaves nobody behind who waits for our input", async () => {
+    it("leaves no process behind that waits for standard input", async () => {
       host.fake("oc", 'until [ -e "$HERE/seen" ]; do sleep 0.02; done');
-      // an input that is open until long after
+      // This keeps standard input open long after the script has exited.
       const sleeper = spawn("sleep", ["60"], { stdio: ["ignore", "pipe", "ignore"] });
       const { ended } = beginDrainScript(host, script, shell, sleeper.stdout);
       await until(() => processes().length > 1);
@@ -61,7 +61,7 @@ for (const shell of shells)
       await until(() => processes().length === 0);
       sleeper.kill();
     });
-    it("a name that is none is a word all the same", async () => {
+    it("passes a node name with shell syntax as one argument", async () => {
       host.fake("oc", 'echo "$3"');
       const { stdout } = await beginDrainScript(host, evictScript('m\'; touch "$HERE/hacked"', [], 10), shell).ended;
       assert.equal(stdout, 'm\'; touch "$HERE/hacked"\n');
@@ -76,17 +76,17 @@ for (const shell of shells)
       host.fake("oc", `case "$*" in *" get "*) printf %s '${now}'; echo no >&2; exit ${exit} ;; *) echo "$*" ;; esac`);
     const run = () => beginDrainScript(host, deletionScript(node, "demo", pods), shell).ended;
 
-    it("takes those that are the same and have ended", async () => {
+    it("deletes only the pods that have finished and have the same UID", async () => {
       answering("a/u-a/Succeeded b/u-b/Failed c/u-c/Running d/u-new/Failed e/u-e/Failed ");
       assert.deepEqual(await run(), { code: 0, stdout: "no\ndelete pod a b -n demo --ignore-not-found\n" });
     });
-    it("takes none when none is left, and none when nobody can say", async () => {
+    it("deletes nothing if the pods are gone or the query fails", async () => {
       answering("aa/u-a/Succeeded ");
       assert.deepEqual(await run(), { code: 0, stdout: "no\n" });
       answering("a/u-a/Succeeded ", 1);
       assert.deepEqual(await run(), { code: 1, stdout: "no\n" });
     });
-    it("asks for the pods of that node in that namespace", async () => {
+    it("queries only the pods of that node in that namespace", async () => {
       host.fake("oc", 'printf "%s|" "$@" >>"$HERE/asked"');
       await run();
       assert.match(
@@ -96,7 +96,7 @@ for (const shell of shells)
     });
   });
 
-/** Whatever was started on the played host and still runs. */
+/** Returns the IDs of the processes that were started on the fake host and are still running. */
 const processes = (): string[] =>
   readdirSync("/proc").filter((pid) => {
     try {

@@ -7,7 +7,7 @@ import { PlayedHost } from "../../support/fake-host.ts";
 const host = new PlayedHost(["mkdir", "mktemp"]);
 after(() => host.remove());
 
-/** The calls of an `oc` that caches the list of API groups, as the real one does. */
+/** Runs the script and returns its calls of `oc`. The fake `oc` caches the list of API groups, as the real one does. */
 async function ocCalls(script: string, group: string): Promise<string> {
   host.file("calls", "");
   host.fake(

@@ -1,4 +1,4 @@
-/** Leases that are renewed, whatever the clocks of their holders say. */
+/** Detecting that leases are renewed, without trusting the clocks of their holders. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
@@ -11,15 +11,15 @@ import {
 const [manager, scheduler] = ["kube-controller-manager", "kube-scheduler"];
 const by = (holder: string, renewed: string) => ({ holder, renewed });
 
-/** What is told after the last of these answers, one every two seconds. */
+/** Returns the problems that are reported after these query results, which arrive two seconds apart. */
 function watchThrough(...answers: readonly Renewals[]): string[] {
   let [leases, at]: [WatchedLeases, number] = [{}, 100];
   for (const answer of answers) leases = watchLeases(leases, answer, (at += 2));
   return unrenewedLeases(leases, at);
 }
 
-describe("a lease is renewed", () => {
-  it("once its time was seen to change, be it years behind or ahead", () => {
+describe("a lease counts as renewed", () => {
+  it("once its renewal time has changed, even if that time is years off", () => {
     for (const year of ["1999", "2999"])
       assert.deepEqual(
         watchThrough(
@@ -29,7 +29,7 @@ describe("a lease is renewed", () => {
         [],
       );
   });
-  it("not by one answer, however new it looks", () =>
+  it("only after a second query, however recent its renewal time is", () =>
     assert.deepEqual(watchThrough({ [manager]: by("m1", "2026-01-01T00:00:00Z") }), [
       "the lease kube-controller-manager is with m1, which did not renew it for 0 s",
     ]));
@@ -40,17 +40,17 @@ describe("a lease is renewed", () => {
       "the lease kube-controller-manager is with m1, which did not renew it for 12 s",
     ]);
   });
-  it("by another holder too: it was written", () =>
+  it("if its holder has changed", () =>
     assert.deepEqual(watchThrough({ [manager]: by("m1", "a") }, { [manager]: by("m2", "b") }), []));
 });
 
-describe("a lease is not held", () => {
-  it("that was there and is no more; the others do not hide it", () =>
+describe("a missing lease", () => {
+  it("is reported if it existed before, even while the other leases are renewed", () =>
     assert.deepEqual(
       watchThrough({ [manager]: by("m1", "a"), [scheduler]: by("m1", "a") }, { [manager]: by("m1", "b") }),
       ["nobody holds the lease kube-scheduler"],
     ));
-  it("perhaps, where nobody can say; an answer that is lost in between changes nothing", () => {
+  it("is reported as unknown if no query succeeded, but one failed query in between is ignored", () => {
     assert.deepEqual(watchThrough({}), ["who leads the controllers cannot be asked"]);
     assert.deepEqual(watchThrough({ [manager]: by("m1", "a") }, {}, { [manager]: by("m1", "b") }), []);
   });

@@ -1,7 +1,4 @@
-/**
- * The look at the cluster's objects, by the real sh with an `oc` that prints what the real one printed; and the reader
- * on hostile answers.
- */
+/** Runs the search of the cluster's objects in a real shell with recorded `oc` output, and parses malformed output. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
@@ -14,7 +11,7 @@ const looked = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m1, "192.168.55.
 const uuid = "5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0";
 const leader = (name: string): string => `{"holderIdentity":"${name}_${uuid}","leaseDurationSeconds":15}`;
 
-/** As kubectl 1.24 printed it for objects of these forms. */
+/** The output of kubectl 1.24 for objects of these kinds. */
 const printed = {
   groups: ['{"groups":[{"name":"apps"},{"name":"coordination.k8s.io"}]}'],
   default: [
@@ -62,9 +59,9 @@ const answers = Object.entries(printed).map(([name, lines]) => {
   return `${match[name as keyof typeof match]}) cat "$HERE/answer-${name}" ;;`;
 });
 
-describe("what is asked", () => {
+describe("the search of the cluster's objects", () => {
   for (const shell of shells) {
-    it(`by ${shell}: each object with its key, no neighbour, no value`, async () => {
+    it(`${shell}: finds each object and key, ignores similar host names, and returns no value`, async () => {
       ocCalls(`case "$*" in ${answers.join("\n")} esac`);
       const { code, stdout, stderr } = await host.run(clusterLeftoversScript(looked), shell);
       assert.deepEqual([code, stderr], [0, ""]);
@@ -90,22 +87,22 @@ describe("what is asked", () => {
       assert.deepEqual(unknown, []);
       assert.doesNotMatch(answerIn(stdout), /LABCANARY|192\.168/);
     });
-    it(`${shell} takes it`, () => assert.equal(syntaxOf(clusterLeftoversScript(looked), shell), ""));
+    it(`${shell} accepts the script's syntax`, () => assert.equal(syntaxOf(clusterLeftoversScript(looked), shell), ""));
   }
-  it("only gets are sent, nothing is written below a home, each with a time of its own", () => {
+  it("only runs `oc get`, with a timeout and an unwritable HOME", () => {
     const asked = host.read("asked").trim().split("\n");
     assert.ok(asked.length >= 4);
     for (const line of asked)
       assert.match(line, /^\/proc\/self \/etc\/origin\/master\/admin\.kubeconfig --request-timeout=15s get$/);
   });
-  it("a kind or a namespace that is not there is no error", async () => {
+  it("ignores a kind or a namespace that does not exist", async () => {
     ocCalls(`case "$*" in *leases*) echo 'error: the server doesn'"'"'t have a resource type "leases"' >&2; exit 1 ;;
       *catalog*) echo 'Error from server (NotFound): namespaces "kube-service-catalog" not found' >&2; exit 1 ;;
       *) echo "No resources found." >&2 ;; esac`);
     const { stdout } = await host.run(clusterLeftoversScript(looked));
     assert.deepEqual(clusterLeftovers(stdout, [m3, m1]), { named: [], unknown: [] });
   });
-  it("an API that does not answer is told, with its last line", async () => {
+  it("reports the last line of the error if the API does not respond", async () => {
     ocCalls('printf "x\\nUnable to connect to the server: \\033[31mEOF\\n" >&2; exit 1');
     const { unknown } = clusterLeftovers((await host.run(clusterLeftoversScript(looked))).stdout, [m3, m1]);
     assert.equal(unknown.length, 6);
@@ -113,17 +110,17 @@ describe("what is asked", () => {
   });
 });
 
-describe("an answer that is not to be trusted", () => {
+describe("parsing malformed output", () => {
   const read = (text: string) => clusterLeftovers(probed({ cluster: text }), [m3]);
-  it("what is not of the form is left out", () =>
+  it("skips malformed lines", () =>
     assert.deepEqual(
       read(
         "named 0 <no value>|kube-system|a\x07b|k\nnamed 7 Lease|a|b|c\nnamed 0 Lease|A B|b|c\nnamed 0 Lease|a|b\nend\n",
       ),
       { named: [{ leaving: m3, kind: "object", namespace: "kube-system", name: "a\\x07b", key: "k" }], unknown: [] },
     ));
-  it("no more than 200 objects are taken", () =>
+  it("returns at most 200 objects", () =>
     assert.equal(read(`${"named 0 Lease|a|b|c\n".repeat(500)}end\n`).named.length, 200));
-  it("an answer that ended early is told", () =>
+  it("reports output that was cut off", () =>
     assert.deepEqual(clusterLeftovers("", [m3]).unknown, ["its answer ended early"]));
 });

@@ -1,7 +1,4 @@
-/**
- * The look at one host, by the real sh over a tree of a host's files, with neighbours that must not be found; and the
- * reader on hostile answers.
- */
+/** Runs the search of a host's files in a real shell on a sample tree, and parses malformed output. */
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
@@ -30,7 +27,7 @@ const tree: Record<string, string> = {
   "etc/other": `${m3}\n`,
 };
 
-describe("a tree of places", () => {
+describe("the search of a host's files", () => {
   const host = new PlayedHost(["wc", "find"]);
   before(() => {
     for (const [path, text] of Object.entries(tree)) host.file(`root/${path}`, text);
@@ -42,7 +39,7 @@ describe("a tree of places", () => {
   after(() => host.remove());
 
   for (const shell of shells)
-    it(`by ${shell}: each place with its lines, no neighbour, no text`, async () => {
+    it(`${shell}: finds each file and line, ignores similar host names, and returns no file content`, async () => {
       const { code, stdout, stderr } = await host.run(hostLeftoversScript(looked, host.at("root")), shell);
       assert.deepEqual([code, stderr], [0, ""]);
       const { named, unread, cut } = hostLeftovers(stdout, [m3, m4]);
@@ -68,7 +65,7 @@ describe("a tree of places", () => {
       assert.doesNotMatch(all, new RegExp(secret));
     });
 
-  it("names by which its kubelet reaches the API, with what they resolve to", async () => {
+  it("resolves the API names in the kubelet's kubeconfigs", async () => {
     host.fake(
       "getent",
       'case $2 in api.*) printf "192.168.55.21 STREAM\\n192.168.55.8 STREAM\\n192.168.55.8 DGRAM\\n" ;; esac',
@@ -84,19 +81,19 @@ describe("a tree of places", () => {
     assert.doesNotMatch(printedProbe(stdout), new RegExp(secret));
   });
 
-  it("a host without any of the places names nobody", async () => {
+  it("finds nothing on a host that has none of the files", async () => {
     const { stdout } = await host.run(hostLeftoversScript(looked, host.at("nothing")));
     assert.deepEqual(hostLeftovers(stdout, [m3, m4]), { named: [], unread: [], cut: "" });
   });
-  it("a root that the shell would take apart is one word", async () => {
+  it("quotes a root folder with shell syntax in its name", async () => {
     host.file("it's $(a) root/etc/resolv.conf", "nameserver 192.168.55.21\n");
     const { stdout } = await host.run(hostLeftoversScript(looked, host.at("it's $(a) root")));
     assert.deepEqual(hostLeftovers(stdout, [m3, m4]).named, [{ leaving: m3, path: "/etc/resolv.conf", lines: [1] }]);
   });
 });
 
-describe("bounds", () => {
-  it("more than 200 findings: the rest is not told, and that is said", async () => {
+describe("the limits of the search", () => {
+  it("stops after 200 findings, and reports that", async () => {
     const host = new PlayedHost(["wc", "find"]);
     try {
       for (const n of [1, 2, 3, 4]) host.file(`root/etc/cron.d/${n}`, "x 192.168.55.21\n".repeat(90));
@@ -111,7 +108,7 @@ describe("bounds", () => {
       host.remove();
     }
   });
-  it("a host that takes its time is left after 15 s, with what was found", async () => {
+  it("stops after 15 s on a slow host, and returns the findings so far", async () => {
     const host = new PlayedHost(["wc", "find"]);
     try {
       host.clock();
@@ -124,7 +121,7 @@ describe("bounds", () => {
       host.remove();
     }
   });
-  it("a file that cannot be read is told as such", async () => {
+  it("reports a file that cannot be read", async () => {
     const host = new PlayedHost(["wc", "find"]);
     try {
       host.file("root/etc/hosts", "192.168.55.21\n");
@@ -140,12 +137,12 @@ describe("bounds", () => {
     }
   });
   for (const shell of shells)
-    it(`${shell} takes it`, () => assert.equal(syntaxOf(hostLeftoversScript(looked), shell), ""));
+    it(`${shell} accepts the script's syntax`, () => assert.equal(syntaxOf(hostLeftoversScript(looked), shell), ""));
 });
 
-describe("an answer that is not to be trusted", () => {
+describe("parsing malformed output", () => {
   const read = (text: string) => hostLeftovers(probed({ leftovers: text }), [m3]);
-  it("what is not of the form is left out", () => {
+  it("skips malformed lines", () => {
     const text = [
       "named 0 1, relative",
       "named 9 1, /etc/hosts",
@@ -159,12 +156,12 @@ describe("an answer that is not to be trusted", () => {
     ].join("\n");
     assert.deepEqual(read(text), { named: [{ leaving: m3, path: "/etc/a\\x1b[2J", lines: [7] }], unread: [], cut: "" });
   });
-  it("no more than 200 lines are taken, however many it names", () => {
+  it("returns at most 200 line numbers", () => {
     const text = Array.from({ length: 900 }, (_, n) => `named 0 1,2, /etc/${n}\n`).join("");
     const { named, cut } = read(`${text}end\n`);
     assert.deepEqual([named.length, cut], [100, "more than 200 places"]);
   });
   for (const output of ["", "leftovers 0 \n", "nonsense\n"])
-    it(`an answer that ended early is told: ${JSON.stringify(output)}`, () =>
+    it(`reports output that was cut off: ${JSON.stringify(output)}`, () =>
       assert.equal(hostLeftovers(output, [m3]).cut, "its answer ended early"));
 });

@@ -1,4 +1,4 @@
-/** Where a kubeconfig leads: by the real sh and awk on files as `oc`, a person and a program write them. */
+/** Finds the server of kubeconfigs with the real sh and awk, in files as `oc`, people and other programs write them. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
@@ -10,7 +10,7 @@ import { printedProbe } from "../../support/world.ts";
 const secret = "LABCANARYkey";
 const [lb, m0] = ["https://lb-0.example.com:8443", "https://master-0.example.com:8443"];
 
-/** As `oc adm create-kubeconfig` writes it, with a second cluster for the public URL. */
+/** A kubeconfig as `oc adm create-kubeconfig` writes it, with a second cluster for the public URL. */
 const ofTwo = (current: string): string => `apiVersion: v1
 clusters:
 - cluster:
@@ -57,11 +57,11 @@ const [first, second] = ["lb-0-example-com:8443", "master-0-example-com:8443"];
 const table: [string, string, { cluster: string; server: string; lines: number[] } | undefined][] = [
   ["the first of two clusters", ofTwo("default/lb"), { cluster: first, server: lb, lines: [5] }],
   ["the second of two clusters", ofTwo("default/master-0"), { cluster: second, server: m0, lines: [9] }],
-  ["line ends of Windows", ofTwo("default/lb").replaceAll("\n", "\r\n"), { cluster: first, server: lb, lines: [5] }],
-  ["everything on few lines", flow, { cluster: "lab", server: m0, lines: [2] }],
+  ["Windows line endings", ofTwo("default/lb").replaceAll("\n", "\r\n"), { cluster: first, server: lb, lines: [5] }],
+  ["YAML flow style", flow, { cluster: "lab", server: m0, lines: [2] }],
   ["JSON", json, { cluster: "lab", server: m0, lines: [1] }],
   [
-    "a comment behind every line",
+    "a comment at the end of every line",
     ofTwo("default/lb").replaceAll("\n", ` # name: ${secret}\n`),
     { cluster: first, server: lb, lines: [5] },
   ],
@@ -74,12 +74,12 @@ const table: [string, string, { cluster: string; server: string; lines: number[]
   ["a byte order mark", `\ufeff${json}`, { cluster: "lab", server: m0, lines: [1] }],
   ["a hash inside quotes", flow.replace('"a: ', '"a # name: '), { cluster: "lab", server: m0, lines: [2] }],
   ["no current context", ofTwo('""'), undefined],
-  ["a context that is not there", ofTwo("other"), undefined],
-  ["no kubeconfig", `${secret}\n- [`, undefined],
+  ["a context that does not exist", ofTwo("other"), undefined],
+  ["a file that is not a kubeconfig", `${secret}\n- [`, undefined],
   ["an empty file", "", undefined],
 ];
 
-describe("where a kubeconfig leads", () => {
+describe("finding the server of a kubeconfig", () => {
   const host = new PlayedHost(["wc", "find"]);
   after(() => host.remove());
   for (const shell of shells)
@@ -97,7 +97,7 @@ describe("where a kubeconfig leads", () => {
       });
 });
 
-it("an answer that is not to be trusted: what cannot be shown, or is no URL, is left out", () => {
+it("skips a kubeconfig with an invalid URL, an overlong URL or an unprintable cluster name", () => {
   const outputOf = (server: string, cluster = "a") =>
     kubeconfigFacts(
       `file /x\ncurrent-context: c\ncontexts: [{name: c, context: {cluster: "${cluster}"}}]\nclusters: [{name: "${cluster}", cluster: {server: "${server}"}}]\n`,

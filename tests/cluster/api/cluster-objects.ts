@@ -3,7 +3,7 @@ import type { ApiObject } from "../../checks/dependents/fake-api.ts";
 
 /** This value is in a pod's spec and in a ConfigMap's data, and must never appear in a probe's output. */
 export const canarySecret = "CANARYpassword";
-export const heartbeat = "2026-01-01T00:00:00Z";
+export const heartbeatTime = "2026-01-01T00:00:00Z";
 export const renewTime = "2026-01-01T00:00:07.000000Z";
 
 const object = (kind: string, path: string, body: object = {}, metadata: object = {}): ApiObject => {
@@ -12,7 +12,9 @@ const object = (kind: string, path: string, body: object = {}, metadata: object 
 };
 
 const ledBy = (holderIdentity: string) => ({
-  annotations: { "control-plane.alpha.kubernetes.io/leader": JSON.stringify({ holderIdentity, renewTime: heartbeat }) },
+  annotations: {
+    "control-plane.alpha.kubernetes.io/leader": JSON.stringify({ holderIdentity, renewTime: heartbeatTime }),
+  },
 });
 
 const ownerReferences = [
@@ -29,7 +31,7 @@ const nodes = [
         unschedulable: true,
         taints: [
           { key: "own", value: "yes", effect: "NoSchedule", timeAdded: null },
-          { key: "bare", effect: "NoExecute", timeAdded: heartbeat },
+          { key: "bare", effect: "NoExecute", timeAdded: heartbeatTime },
           { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" },
         ],
       },
@@ -41,7 +43,7 @@ const nodes = [
         ],
         conditions: [
           { type: "DiskPressure", status: "False", message: "no" },
-          { type: "Ready", status: "True", lastHeartbeatTime: heartbeat, message: "a|b & c=d." },
+          { type: "Ready", status: "True", lastHeartbeatTime: heartbeatTime, message: "a|b & c=d." },
         ],
         nodeInfo: { machineID: "4be1" },
       },
@@ -69,7 +71,7 @@ const pods = [
       },
       status: { phase: "Running" },
     },
-    { uid: "u1", ownerReferences, labels: { app: "web" }, deletionTimestamp: heartbeat },
+    { uid: "u1", ownerReferences, labels: { app: "web" }, deletionTimestamp: heartbeatTime },
   ),
   object(
     "Pod",

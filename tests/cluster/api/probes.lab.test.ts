@@ -9,7 +9,7 @@ import { proofFacts, proofProbe } from "../../../providers/cluster/api/progress.
 import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
 import { PlayedHost } from "../../support/fake-host.ts";
 import { printedProbe } from "../../support/world.ts";
-import { canarySecret, clusterObjects, heartbeat, leaseObjects, renewTime } from "./cluster-objects.ts";
+import { canarySecret, clusterObjects, heartbeatTime, leaseObjects, renewTime } from "./cluster-objects.ts";
 
 const host = new PlayedHost(["mktemp"]);
 after(() => host.remove());
@@ -99,12 +99,12 @@ it("reads heartbeats and Pending pods", async () => {
   const pending = { namespace: "demo", owner: "", controller: "", placed: false };
   assert.deepEqual(proofFacts(await run(proofProbe())), {
     nodes: [
-      { name: "m1", ready: true, heard: Date.parse(heartbeat), message: "a|b & c=d" },
+      { name: "m1", ready: true, heard: Date.parse(heartbeatTime), message: "a|b & c=d" },
       { name: "n1", ready: false, heard: 0, message: "" },
     ],
     leases: {
-      "openshift-master-controllers": { holder: "m1", renewed: heartbeat },
-      "kube-controller-manager": { holder: "m2", renewed: heartbeat },
+      "openshift-master-controllers": { holder: "m1", renewed: heartbeatTime },
+      "kube-controller-manager": { holder: "m2", renewed: heartbeatTime },
     },
     pending: [
       { ...pending, name: "unplaced", owner: "ReplicaSet", controller: "web", reason: "0/2 nodes are available" },

@@ -240,7 +240,7 @@ describe("a successful drain", () => {
   });
 });
 
-describe("pods that have ended", () => {
+describe("finished pods", () => {
   const ended =
     podRowOf("demo/job-1", "Job job", { emptyDir: "", phase: "Succeeded", uid: "u1" }) +
     podRowOf("shop/old", "ReplicaSet old", { emptyDir: "", phase: "Failed", uid: "u2" });

@@ -12,12 +12,12 @@ import { Connections } from "../providers/remote/ssh/connections.ts";
 import { startSshd } from "../tests/remote/sshd.ts";
 import { main, showProgress } from "../tools/say.ts";
 
-const wanted = 0.6;
+const minRatio = 0.6;
 /** The limit for memory use, in MiB above the idle process. */
-const mostMemory = 60;
+const maxMemoryMiB = 60;
 
 /** Spreads `megabytes` of random data over `files` files. Compression cannot speed up random data. */
-function plant(folder: string, files: number, megabytes: number): string {
+function createRandomFiles(folder: string, files: number, megabytes: number): string {
   for (let n = 0; n < files; n += 1) {
     const part = join(folder, String(Math.floor(n / 100)));
     mkdirSync(part, { recursive: true });
@@ -41,16 +41,16 @@ await main(async () => {
   try {
     showProgress("planting 200 MB in 20,000 files, and 2 GB in one");
     const trees: [string, string, number, number][] = [
-      ["20,000 files, 200 MB", plant(join(root, "small"), 20_000, 200), 200, 1],
-      ["one file of 2 GB", plant(join(root, "big"), 1, 2000), 2000, 1],
+      ["20,000 files, 200 MB", createRandomFiles(join(root, "small"), 20_000, 200), 200, 1],
+      ["one file of 2 GB", createRandomFiles(join(root, "big"), 1, 2000), 2000, 1],
       ["three masters at once, 200 MB each", join(root, "small"), 600, 3],
     ];
-    const plain = (tree: string, n: number, through = "cat", after = ":") =>
+    const runSshTar = (tree: string, n: number, through = "cat", after = ":") =>
       new Promise((resolve) => {
         const words = `ssh -i ${sshd.clientKey} -p ${sshd.port} -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR 127.0.0.1 'tar -C / -cf - ${tree.slice(1)}${through === "cat" ? "" : ` | ${through}`}' >${root}/plain-${n}; { ${after}; } 2>/dev/null`;
         spawn("sh", ["-c", words], { stdio: "inherit" }).on("close", resolve);
       });
-    const ours = (tree: string, n: number, run: string) =>
+    const runBackup = (tree: string, n: number, run: string) =>
       takeArchive(connections.host({ name: `master-${n}.example.com`, address: "127.0.0.1" }), {
         directory: join(root, "there"),
         archive: join(root, "here"),
@@ -62,22 +62,22 @@ await main(async () => {
       });
     const each = (n: number, work: (at: number) => Promise<unknown>) =>
       Promise.all(Array.from({ length: n }, (_, at) => work(at)));
-    let good = true;
+    let isTargetMet = true;
     for (const [what, tree, size, masters] of trees) {
       // An untimed first run fills the page cache for both candidates.
-      await each(masters, (n) => plain(tree, n));
+      await each(masters, (n) => runSshTar(tree, n));
       const rounds = [];
       for (let round = 0; round < 3; round += 1) {
         // One candidate's unwritten data must not be flushed while the other is being timed.
         execFileSync("sync");
-        const baseline = await seconds(() => each(masters, (n) => plain(tree, n)));
+        const baseline = await seconds(() => each(masters, (n) => runSshTar(tree, n)));
         rmSync(join(root, "there"), { recursive: true, force: true });
         for (let n = 0; n < masters; n += 1) rmSync(join(root, `plain-${n}`), { force: true });
         execFileSync("sync");
         const idle = process.memoryUsage.rss();
         let peak = idle;
         const watch = setInterval(() => (peak = Math.max(peak, process.memoryUsage.rss())), 20);
-        const backup = await seconds(() => each(masters, (n) => ours(tree, n, `12000${round}-00000${round}`)));
+        const backup = await seconds(() => each(masters, (n) => runBackup(tree, n, `12000${round}-00000${round}`)));
         clearInterval(watch);
         rounds.push({ baseline, backup, ratio: baseline / backup, memory: (peak - idle) / 2 ** 20 });
       }
@@ -85,7 +85,7 @@ await main(async () => {
       execFileSync("sync");
       const byHand = await seconds(() =>
         each(masters, (n) =>
-          plain(
+          runSshTar(
             tree,
             n,
             `tee ${root}/kept-${n}`,
@@ -100,11 +100,11 @@ await main(async () => {
       console.log(
         `${what}: ssh tar ${speed(median.baseline)}, backup ${speed(median.backup)}, ratio ${median.ratio.toFixed(2)} (median of 3); the same work by hand ${speed(byHand)}; memory +${memory.toFixed(0)} MiB`,
       );
-      good &&= median.ratio >= wanted && (masters > 1 || memory <= mostMemory);
+      isTargetMet &&= median.ratio >= minRatio && (masters > 1 || memory <= maxMemoryMiB);
       rmSync(join(root, "there"), { recursive: true, force: true });
       rmSync(join(root, "here"), { recursive: true, force: true });
     }
-    return good ? 0 : 1;
+    return isTargetMet ? 0 : 1;
   } finally {
     await connections.close();
     await sshd.stop();

@@ -12,7 +12,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { everyHost, workFolder } from "../lab/cluster.ts";
-import { sshWords } from "../lab/lab.ts";
+import { labSshArgs } from "../lab/lab.ts";
 import { stackFiles } from "../lab/stack.ts";
 import {
   type ManualSteps,
@@ -21,26 +21,26 @@ import {
   ocWithKubeconfig,
   restartApiScript,
   runOnHost,
-  switchOffScript,
+  stopPodScript,
   vendorSteps,
 } from "./by-hand.ts";
 
 const balancers = ["lb-0", "lb-1"];
 
 /** Runs a script that writes the file, copies the file to this machine, and compares the hashes. */
-async function backUpByHand(host: string, path: string, script: string): Promise<void> {
-  const [there] = (await runOnHost(host, `mkdir -p /backup\n{ ${script}\n} >/dev/null 2>&1\nsha256sum ${path}`)).split(
-    " ",
-  );
-  const copy = spawn("ssh", sshWords(host, [`cat ${path}`]), { stdio: ["ignore", "pipe", "inherit"] });
+async function backUpFile(host: string, path: string, script: string): Promise<void> {
+  const [remoteHash] = (
+    await runOnHost(host, `mkdir -p /backup\n{ ${script}\n} >/dev/null 2>&1\nsha256sum ${path}`)
+  ).split(" ");
+  const copy = spawn("ssh", labSshArgs(host, [`cat ${path}`]), { stdio: ["ignore", "pipe", "inherit"] });
   const [bytes] = await Promise.all([buffer(copy.stdout), once(copy, "close")]);
   await writeFile(join(workFolder, `by-hand-${host}${path.replaceAll("/", "-")}`), bytes, { mode: 0o600, flush: true });
-  if (createHash("sha256").update(bytes).digest("hex") !== there)
+  if (createHash("sha256").update(bytes).digest("hex") !== remoteHash)
     throw new Error(`${host}: the copy of ${path} differs`);
 }
 
-const packByHand = (host: string, name: string, paths: string): Promise<void> =>
-  backUpByHand(host, `/backup/${name}.tar.gz`, `tar -czf /backup/${name}.tar.gz -C / ${paths}`);
+const backUpAsTar = (host: string, name: string, paths: string): Promise<void> =>
+  backUpFile(host, `/backup/${name}.tar.gz`, `tar -czf /backup/${name}.tar.gz -C / ${paths}`);
 
 /** Waits until no session is open, or no session has closed for 5 s, or 60 s have passed. */
 const sessionsScript = (address: string): string => `least=999999 begun=$(date +%s%3N) fell=$begun
@@ -49,23 +49,23 @@ while left=$(ss -Htn state established dst ${address}:8443 | wc -l) now=$(date +
   [ $left -gt 0 ] && [ $((now - fell)) -lt 5000 ] && [ $((now - begun)) -lt 60000 ]; do sleep 0.2; done`;
 
 const haproxyFile = "/etc/haproxy/haproxy.cfg";
-const tellHaproxy = (words: string): string => `echo '${words}' | socat stdio /var/lib/haproxy/stats`;
+const haproxyCommand = (words: string): string => `echo '${words}' | socat stdio /var/lib/haproxy/stats`;
 const serverName = (host: string): string => host.replace("-", "");
 
 /** Edits haproxy.cfg, and waits until a new haproxy process has loaded it. */
 const reloadWith = (edit: string): string => `sed -i '${edit}' ${haproxyFile}
 haproxy -c -f ${haproxyFile} >/dev/null
-old=$(${tellHaproxy("show info")} | grep ^Pid)
+old=$(${haproxyCommand("show info")} | grep ^Pid)
 systemctl reload haproxy
-until now=$(${tellHaproxy("show info")} 2>/dev/null | grep ^Pid) && [ "$now" != "$old" ]; do sleep 0.2; done`;
+until now=$(${haproxyCommand("show info")} 2>/dev/null | grep ^Pid) && [ "$now" != "$old" ]; do sleep 0.2; done`;
 
 /** haproxy reports a server as UP before its first check has finished, so servers in the INI state are not counted. */
 const serversUpScript = (hosts: readonly string[]): string =>
-  `until [ "$(${tellHaproxy("show stat")} | grep -E ',(${hosts.map(serverName).join("|")}),' | grep ,UP, | grep -vc INI,)" = ${hosts.length} ]; do sleep 0.2; done`;
+  `until [ "$(${haproxyCommand("show stat")} | grep -E ',(${hosts.map(serverName).join("|")}),' | grep ,UP, | grep -vc INI,)" = ${hosts.length} ]; do sleep 0.2; done`;
 
 /** Uses the runtime socket on lb-1, where it is admin-level, and edits the file on the other load balancer. */
 function switchServer(balancer: string, host: string, state: "drain" | "ready"): string {
-  if (balancer === "lb-1") return tellHaproxy(`set server atomic-openshift-api/${serverName(host)} state ${state}`);
+  if (balancer === "lb-1") return haproxyCommand(`set server atomic-openshift-api/${serverName(host)} state ${state}`);
   return reloadWith(`/^ *server *${serverName(host)} /s/${state === "drain" ? "$/ disabled" : " disabled$/"}/`);
 }
 
@@ -101,15 +101,15 @@ export function carefulSteps(masters: number): ManualSteps {
       () =>
         Promise.all([
           ...[...staying, leaving].flatMap((host) => [
-            packByHand(host, "files", "etc/origin etc/etcd etc/sysconfig"),
-            packByHand(host, "etcd-config", "etc/etcd"),
+            backUpAsTar(host, "files", "etc/origin etc/etcd etc/sysconfig"),
+            backUpAsTar(host, "etcd-config", "etc/etcd"),
           ]),
-          backUpByHand(
+          backUpFile(
             firstMaster,
             "/backup/etcd.db",
             `${etcdctlAsFirst("snapshot save /backup/etcd.db")} && ${etcdctlAsFirst("snapshot status /backup/etcd.db")}`,
           ),
-          backUpByHand(
+          backUpFile(
             firstMaster,
             "/backup/v2.tar.gz",
             "ETCDCTL_API=2 etcdctl backup --data-dir /var/lib/etcd --backup-dir /backup/v2 && tar -czf /backup/v2.tar.gz -C /backup v2",
@@ -130,9 +130,9 @@ ${sessionsScript(address)}`,
     [
       "switch off",
       async () => {
-        await runOnHost(leaving, switchOffScript("controller.yaml", 8444));
+        await runOnHost(leaving, stopPodScript("controller.yaml", 8444));
         await runOnHost(firstMaster, `while ${holdersScript} | grep -q ${leaving}; do sleep 0.5; done`);
-        await runOnHost(leaving, switchOffScript("apiserver.yaml", 8443));
+        await runOnHost(leaving, stopPodScript("apiserver.yaml", 8443));
       },
     ],
     [
@@ -144,7 +144,7 @@ ${sessionsScript(address)}`,
           await runOnHost(firstMaster, etcdctlAsFirst("endpoint status", `https://${address}:2379`))
         ).includes(", true,");
         if (isLeader) {
-          await runOnHost(leaving, switchOffScript("etcd.yaml", 2379));
+          await runOnHost(leaving, stopPodScript("etcd.yaml", 2379));
           await runOnHost(
             firstMaster,
             `until ${etcdctlAsFirst("endpoint status", endpoints)} | grep -q ', true,'; do sleep 0.2; done`,

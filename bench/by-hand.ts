@@ -23,7 +23,7 @@ export const runOnEach = (hosts: readonly string[], script: string): Promise<unk
 
 export const etcdctlAsFirst = (words: string, endpoints = `https://${everyHost[firstMaster] ?? ""}:2379`): string =>
   `ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints ${endpoints} ${words}`;
-export const switchOffScript = (manifest: string, port: number): string => `mkdir -p /etc/origin/node/pods/disabled
+export const stopPodScript = (manifest: string, port: number): string => `mkdir -p /etc/origin/node/pods/disabled
 [ ! -e /etc/origin/node/pods/${manifest} ] || mv /etc/origin/node/pods/${manifest} /etc/origin/node/pods/disabled/
 while ss -Hltn 'sport = :${port}' | grep -q .; do sleep 0.2; done`;
 
@@ -67,7 +67,7 @@ ${ocWithKubeconfig} adm drain ${name} --ignore-daemonsets --delete-local-data --
       const members = (await runOnHost(firstMaster, etcdctlAsFirst("member list"))).split("\n");
       const member = members.find((line) => line.includes(`//${address}:2380`)) ?? "";
       await runOnHost(firstMaster, etcdctlAsFirst(`member remove ${member.split(",")[0] ?? ""}`));
-      await runOnHost(leaving, switchOffScript("etcd.yaml", 2379));
+      await runOnHost(leaving, stopPodScript("etcd.yaml", 2379));
     },
     editMasters: () =>
       runOnEach(
@@ -122,8 +122,7 @@ systemctl reload haproxy`,
     ["drain", vendor.drain],
     [
       "switch off",
-      () =>
-        runOnHost(leaving, `${switchOffScript("controller.yaml", 8444)}\n${switchOffScript("apiserver.yaml", 8443)}`),
+      () => runOnHost(leaving, `${stopPodScript("controller.yaml", 8444)}\n${stopPodScript("apiserver.yaml", 8443)}`),
     ],
     ["etcd", vendor.removeMember],
     ["edit", vendor.editMasters],

@@ -24,7 +24,7 @@ import { parseArgs } from "node:util";
 import { everyHost, workFolder } from "../lab/cluster.ts";
 import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
 import { removeLab, resetLab } from "../lab/lab.ts";
-import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
+import { type LoadResult, describeLoad, startLoad } from "../lab/load.ts";
 import type { LabOptions } from "../lab/stack.ts";
 import { median, sumOf } from "../providers/formats/collections.ts";
 import { parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
@@ -35,7 +35,7 @@ import { giveLeasesTo } from "../tests/lab/control-plane.ts";
 import {
   type PulumiRun,
   TestStack,
-  askEtcdctl,
+  labEtcdctl,
   assertSucceeded,
   makeLeader,
   memberIdsOn,
@@ -52,7 +52,7 @@ import { createEmptyStack } from "./empty-stack.ts";
 /** The number of concurrent clients that fill the lab's etcd with data. */
 const clients = 32;
 /** The number of keys that are written between two checks of the database size. */
-const keys = 2000;
+const keysPerBatch = 2000;
 
 /** Writes values of 32 KiB until etcd's database has the given size. */
 export async function fillEtcd(masters: number, megabytes: number): Promise<void> {
@@ -65,7 +65,7 @@ export async function fillEtcd(masters: number, megabytes: number): Promise<void
   try {
     let next = 0;
     while ((await sizeOf("master-0")) < megabytes * 1e6) {
-      const until = next + keys;
+      const until = next + keysPerBatch;
       const client = async () => {
         while (next < until) {
           next += 1;
@@ -80,20 +80,20 @@ export async function fillEtcd(masters: number, megabytes: number): Promise<void
 }
 
 async function sizeOf(host: string): Promise<number> {
-  const { output } = await askEtcdctl(host, "endpoint status -w json");
+  const { output } = await labEtcdctl(host, "endpoint status -w json");
   const [status] = parseEndpointStatus(output);
   return status?.dbSize ?? 0;
 }
 
 /** The polling interval in milliseconds. The kernel records each process's peak memory until the process exits. */
-const every = 500;
+const pollMilliseconds = 500;
 
 /** Watches the provider processes. The returned function stops watching, and returns the highest peak memory in MiB. */
 export function watchProviders(): () => number {
   let peak = 0;
   const timer = setInterval(() => {
     for (const process of globSync("/proc/[0-9]*")) peak = Math.max(peak, peakOf(process));
-  }, every).unref();
+  }, pollMilliseconds).unref();
   return () => {
     clearInterval(timer);
     return peak / 1024;
@@ -128,9 +128,9 @@ async function beginLab({ data, leads, ...options }: Lab): Promise<void> {
   await resetLab(options);
   if (data > 0) await fillEtcd(options.masters, data);
   const { staying, leaving } = vendorSteps(options.masters);
-  const isLed = (what: string): boolean => leads === what || leads === "both";
-  await (isLed("etcd") ? makeLeader(leaving) : makeLeader(firstMaster, ...staying));
-  const holder = isLed("controllers") ? leaving : firstMaster;
+  const isLeader = (what: string): boolean => leads === what || leads === "both";
+  await (isLeader("etcd") ? makeLeader(leaving) : makeLeader(firstMaster, ...staying));
+  const holder = isLeader("controllers") ? leaving : firstMaster;
   await giveLeasesTo(
     holder,
     [...staying, leaving].filter((name) => name !== holder),
@@ -230,11 +230,11 @@ function printMeasured(name: string, measured: Measured): void {
   showProgress(
     `${name}: ${seconds.toFixed(0)} s; ${[...steps].map(([step, took]) => `${step} ${took.toFixed(1)}`).join(", ")}`,
   );
-  showProgress(`${name}: ${loadInWords(clients)}`);
+  showProgress(`${name}: ${describeLoad(clients)}`);
   for (const message of clients.failed.slice(0, 5)) showProgress(`  ${message}`);
 }
 
-const spentInWords = ({ steps, looks, engine }: Pick<SecondsSpent, "steps" | "looks" | "engine">): string =>
+const describeTimeSpent = ({ steps, looks, engine }: Pick<SecondsSpent, "steps" | "looks" | "engine">): string =>
   `steps ${steps.toFixed(1)} s, looks ${looks.toFixed(1)} s, engine ${engine.toFixed(1)} s`;
 
 interface Round {
@@ -258,8 +258,8 @@ async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<
   printMeasured(`${round}: pulumi up`, up);
   printMeasured(`${round}: a second retirement`, up.second);
   showProgress(`${round}: doctor: ${up.doctorSeconds.toFixed(1)} s`);
-  showProgress(`${round}: pulumi up: ${spentInWords(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
-  showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${spentInWords(up.preview)}`);
+  showProgress(`${round}: pulumi up: ${describeTimeSpent(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
+  showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${describeTimeSpent(up.preview)}`);
   showProgress(`${round}: empty stack: preview ${up.empty.preview.toFixed(1)} s, up ${up.empty.up.toFixed(1)} s`);
   return { quick, careful, up };
 }
@@ -268,37 +268,37 @@ async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<
 const withWaitsOverlapped = ({ seconds, steps }: Measured): number =>
   seconds - Math.min(steps.get("balancers") ?? 0, steps.get("switch off") ?? 0);
 
-function printFloor(of: string, seconds: Readonly<Record<string, number>>): void {
+function printLowerBound(of: string, seconds: Readonly<Record<string, number>>): void {
   const parts = Object.entries(seconds).map(([part, took]) => `${part} ${took.toFixed(1)}`);
   const sum = sumOf(Object.values(seconds), (took) => took);
   showProgress(`medians: the floor of ${of}: ${sum.toFixed(1)} s; ${parts.join(", ")}`);
 }
 
 function printMedians(rounds: readonly Round[]): void {
-  const middle = (of: (round: Round) => number | undefined): number =>
+  const medianOver = (of: (round: Round) => number | undefined): number =>
     median(rounds.flatMap((round) => of(round) ?? [])) ?? NaN;
-  const [ours, preview] = [middle(({ up }) => up.seconds), middle(({ up }) => up.preview.seconds)];
-  const spent = (part: "steps" | "looks" | "engine"): number => middle(({ up }) => up.spent[part]);
-  const parts = spentInWords({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
+  const [ours, preview] = [medianOver(({ up }) => up.seconds), medianOver(({ up }) => up.preview.seconds)];
+  const spent = (part: "steps" | "looks" | "engine"): number => medianOver(({ up }) => up.spent[part]);
+  const parts = describeTimeSpent({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
   showProgress(`medians: pulumi up ${ours.toFixed(0)} s (${parts}), preview ${preview.toFixed(1)} s`);
-  const [doctor, second] = [middle(({ up }) => up.doctorSeconds), middle(({ up }) => up.second.seconds)];
+  const [doctor, second] = [medianOver(({ up }) => up.doctorSeconds), medianOver(({ up }) => up.second.seconds)];
   showProgress(`medians: doctor ${doctor.toFixed(1)} s; ratio to a preview ${(doctor / preview).toFixed(2)}`);
   showProgress(`medians: a second retirement ${second.toFixed(0)} s; ratio to the first ${(second / ours).toFixed(2)}`);
-  const look = middle(({ up }) => up.preview.looks);
+  const factSeconds = medianOver(({ up }) => up.preview.looks);
   const forPlan = (run: "preview" | "up") => ({
-    "empty stack": middle(({ up }) => up.empty[run]),
-    "the plan's look": look,
+    "empty stack": medianOver(({ up }) => up.empty[run]),
+    "the plan's look": factSeconds,
   });
-  printFloor("a preview", forPlan("preview"));
+  printLowerBound("a preview", forPlan("preview"));
   if (rounds.some(({ careful }) => careful === undefined)) return;
   for (const script of ["quick", "careful"] as const) {
-    const seconds = middle((round) => round[script]?.seconds);
+    const seconds = medianOver((round) => round[script]?.seconds);
     showProgress(`medians: ${script} script ${seconds.toFixed(0)} s; ratio ${(ours / seconds).toFixed(2)}`);
   }
-  const floor = middle(({ careful }) => careful?.steps.get("restart API"));
+  const floor = medianOver(({ careful }) => careful?.steps.get("restart API"));
   showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
-  const overlapped = middle(({ careful }) => careful && withWaitsOverlapped(careful));
-  printFloor("a retirement", { ...forPlan("up"), "the careful script in our order": overlapped });
+  const overlapped = medianOver(({ careful }) => careful && withWaitsOverlapped(careful));
+  printLowerBound("a retirement", { ...forPlan("up"), "the careful script in our order": overlapped });
 }
 
 await main(async () => {

@@ -15,15 +15,15 @@ import { checkSettings } from "../providers/formats/settings.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
 import { main, showProgress } from "../tools/say.ts";
-import { playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
+import { fakeNodeAddresses, startFakeSshHosts } from "./played-hosts.ts";
 
-const wanted = 1.5;
+const maxRatio = 1.5;
 const count = Number(process.argv[2] ?? 200);
 const atOnce = 10;
 
 const fourMasterHosts = Object.fromEntries([1, 2, 3, 4].map((n) => [`master-${n}.example.com`, `127.1.0.${n}`]));
 const { "master-4.example.com": leaving = "", ...stayingAddresses } = fourMasterHosts;
-const manyNodes = playedNodeAddresses(count);
+const manyNodes = fakeNodeAddresses(count);
 const flannelEndpoints = (hosts: object) =>
   Object.values(hosts)
     .map((address) => `https://${String(address)}:2379`)
@@ -33,15 +33,15 @@ const confOf = (hosts: object) =>
 
 await main(async () => {
   const addresses = [...Object.values(fourMasterHosts), ...Object.values(manyNodes)];
-  const played = await startPlayedHosts({ ...fourMasterHosts, ...manyNodes }, confOf(fourMasterHosts));
-  const { sshd, folder: hostsFolder } = played;
+  const fakeHosts = await startFakeSshHosts({ ...fourMasterHosts, ...manyNodes }, confOf(fourMasterHosts));
+  const { sshd, folder: hostsFolder } = fakeHosts;
   writeFileSync(join(hostsFolder, "hosts"), "[masters]\n");
   const declared = (hosts: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address }]));
   const session = new Session(
     retirementChain,
     checkSettings({
-      ssh: { ...sshd.settings(), knownHosts: sshd.knownHosts(...played.knownHosts) },
+      ssh: { ...sshd.settings(), knownHosts: sshd.knownHosts(...fakeHosts.knownHosts) },
       masters: declared(stayingAddresses),
       nodes: declared(manyNodes),
       inventory: { path: join(hostsFolder, "hosts") },
@@ -61,37 +61,37 @@ await main(async () => {
   try {
     const provider = engineProvider(flannelNetwork, () => session);
     const olds = { masters: fourMasterHosts, nodes: manyNodes };
-    const quiet = console.log;
+    const originalLog = console.log;
     // Print only the summary lines, because the plan for 200 hosts is very long.
-    console.log = (line: string) => (/\d hosts|left behind|proved;/.test(line) ? quiet(line) : undefined);
+    console.log = (line: string) => (/\d hosts|left behind|proved;/.test(line) ? originalLog(line) : undefined);
     const shown = performance.now();
     const found = await provider.check?.(olds, { masters: stayingAddresses, nodes: manyNodes });
     const began = performance.now();
     const result = await provider.update?.("flannel", olds, found?.inputs as object);
     const ended = performance.now();
-    console.log = quiet;
+    console.log = originalLog;
     const outs = result?.outs as { pending: string[] };
     const undone = addresses.filter(
-      (address) => address !== leaving && readFileSync(played.confAt(address), "utf8") !== confOf(stayingAddresses),
+      (address) => address !== leaving && readFileSync(fakeHosts.confAt(address), "utf8") !== confOf(stayingAddresses),
     );
-    const some = Object.keys(manyNodes).flatMap((name) => chains.get(name) ?? []);
-    const took = some.map(({ from, to }) => (to - from) / 1000);
+    const nodeChains = Object.keys(manyNodes).flatMap((name) => chains.get(name) ?? []);
+    const took = nodeChains.map(({ from, to }) => (to - from) / 1000);
     const sum = took.reduce((all, time) => all + time, 0);
     const slowest = Math.max(...took);
-    const wall = (Math.max(...some.map(({ to }) => to)) - Math.min(...some.map(({ from }) => from))) / 1000;
+    const wall = (Math.max(...nodeChains.map(({ to }) => to)) - Math.min(...nodeChains.map(({ from }) => from))) / 1000;
     const ideal = Math.max(slowest, sum / atOnce);
     const s = (seconds: number) => `${seconds.toFixed(1)} s`;
     console.log(
-      `${count} nodes, ${atOnce} at once: ${s(wall)}; slowest chain ${s(slowest)}, all chains ${s(sum)}, that by ${atOnce} ${s(sum / atOnce)}; ratio ${(wall / ideal).toFixed(2)} (at most ${wanted})`,
+      `${count} nodes, ${atOnce} at once: ${s(wall)}; slowest chain ${s(slowest)}, all chains ${s(sum)}, that by ${atOnce} ${s(sum / atOnce)}; ratio ${(wall / ideal).toFixed(2)} (at most ${maxRatio})`,
     );
     console.log(
       `with the masters and the proof ${s((ended - began) / 1000)}; preview, which connects to all, ${s((began - shown) / 1000)}; ${session.connections.stats.connections} connections, ${session.connections.stats.commands} commands`,
     );
     if (undone.length > 0 || outs.pending.length > 0)
       showProgress(`undone: ${[...undone, ...outs.pending].join(", ")}`);
-    return undone.length === 0 && outs.pending.length === 0 && wall <= wanted * ideal ? 0 : 1;
+    return undone.length === 0 && outs.pending.length === 0 && wall <= maxRatio * ideal ? 0 : 1;
   } finally {
     await session.close();
-    await played.stop();
+    await fakeHosts.stop();
   }
 });

@@ -14,9 +14,9 @@ import { dropFromInventory } from "../tests/formats/inventory/one-file.ts";
 import { readWithAnsible, withoutAnsible } from "../tests/resources/ansible-inventory/ansible.ts";
 import { main, showProgress } from "../tools/say.ts";
 
-const wanted = 100;
+const maxMilliseconds = 100;
 
-function best(runs: number, work: () => unknown): number {
+function bestTime(runs: number, work: () => unknown): number {
   const times = Array.from({ length: runs }, () => {
     const started = performance.now();
     work();
@@ -28,8 +28,8 @@ function best(runs: number, work: () => unknown): number {
 function measure(): number {
   const { text, gone } = largeInventory(5000);
   const host = { name: "master-1.example.com", addresses: ["10.255.0.1"] };
-  const first = best(1, () => dropFromInventory(text, host, "ini"));
-  const edit = best(20, () => dropFromInventory(text, host, "ini"));
+  const first = bestTime(1, () => dropFromInventory(text, host, "ini"));
+  const edit = bestTime(20, () => dropFromInventory(text, host, "ini"));
   const printTime = (what: string, ms: number): void =>
     showProgress(`${what.padEnd(58)} ${ms.toFixed(0).padStart(6)} ms`);
   showProgress(`5,000 hosts, ${text.split("\n").length - 1} lines, ${gone.length} of them go`);
@@ -38,11 +38,13 @@ function measure(): number {
   const yaml = largeYamlInventory(5000);
   printTime(
     "as YAML: its parser alone, as lean as it can be",
-    best(5, () => parseDocument(yaml, { logLevel: "silent", prettyErrors: false, strict: false, uniqueKeys: false })),
+    bestTime(5, () =>
+      parseDocument(yaml, { logLevel: "silent", prettyErrors: false, strict: false, uniqueKeys: false }),
+    ),
   );
   printTime(
     "as YAML: edited",
-    best(5, () => dropFromInventory(yaml, host, "yaml")),
+    bestTime(5, () => dropFromInventory(yaml, host, "yaml")),
   );
   for (const hosts of [5000, 50_000])
     for (const form of ["ini", "yaml"] as const) {
@@ -54,27 +56,29 @@ function measure(): number {
     const path = join(folder, "hosts.ini");
     writeFileSync(path, text);
     if (withoutAnsible === false) {
-      const single = best(1, () => readWithAnsible([{ files: [["hosts.ini", "[all]\n"]] }]));
+      const single = bestTime(1, () => readWithAnsible([{ files: [["hosts.ini", "[all]\n"]] }]));
       printTime(
         "Ansible's library: parsed, without starting Python",
-        best(3, () => readWithAnsible([{ files: [["hosts.ini", text]] }])) - single,
+        bestTime(3, () => readWithAnsible([{ files: [["hosts.ini", text]] }])) - single,
       );
       printTime(
         "ansible-inventory --list",
-        best(3, () => spawnSync("ansible-inventory", ["-i", path, "--list"], { maxBuffer: 2 ** 30 })),
+        bestTime(3, () => spawnSync("ansible-inventory", ["-i", path, "--list"], { maxBuffer: 2 ** 30 })),
       );
     } else showProgress(withoutAnsible);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-  return edit < wanted ? 0 : 1;
+  return edit < maxMilliseconds ? 0 : 1;
 }
 
 /** Times everything that a run does with an inventory. It is called in a separate process, to measure the memory. */
 function wholeRun(form: "ini" | "yaml", hosts: number): number {
   const text = form === "yaml" ? largeYamlInventory(hosts) : largeInventory(hosts).text;
   const before = process.memoryUsage().rss;
-  const took = best(1, () => editInventory(text, form, [{ name: "master-1.example.com", addresses: ["10.255.0.1"] }]));
+  const took = bestTime(1, () =>
+    editInventory(text, form, [{ name: "master-1.example.com", addresses: ["10.255.0.1"] }]),
+  );
   const grown = process.resourceUsage().maxRSS / 1024 - before / 2 ** 20;
   console.log(
     `${took.toFixed(0)} ms, ${grown.toFixed(0)} MiB of memory for ${(text.length / 2 ** 20).toFixed(1)} MiB of text`,

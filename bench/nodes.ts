@@ -8,7 +8,7 @@
  */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { askLabApi } from "../lab/cluster-api.ts";
+import { requestLabApi } from "../lab/cluster-api.ts";
 import { everyHost } from "../lab/cluster.ts";
 import { runInHost } from "../lab/hosts.ts";
 import { removeLab, resetLab } from "../lab/lab.ts";
@@ -22,9 +22,9 @@ import { Connections } from "../providers/remote/ssh/connections.ts";
 import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/say.ts";
-import { type PlayedSshHosts, playedMachineId, playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
+import { type FakeSshHosts, fakeMachineId, fakeNodeAddresses, startFakeSshHosts } from "./played-hosts.ts";
 
-const wantedSeconds = 12;
+const maxAddedSeconds = 12;
 /** Heartbeats are infrequent, because the lab's API competes with Pulumi for CPU time. */
 const heartbeatSeconds = 25;
 /** The number of the first fake node, chosen to avoid the numbers of the lab's own nodes. */
@@ -67,7 +67,7 @@ function secondsOfChildren(): number {
 /** Runs several previews of a case and returns the median. The stack's configuration is restored afterwards. */
 async function measurePreview(
   stack: TestStack,
-  played: PlayedSshHosts,
+  fakeHosts: FakeSshHosts,
   name: PreviewCase,
   runs: number,
 ): Promise<PreviewCost> {
@@ -75,10 +75,10 @@ async function measurePreview(
   previewCases[name](stack);
   const costs: PreviewCost[] = [];
   for (let run = 0; run < runs; run += 1) {
-    const [processorBefore, commandsBefore] = [secondsOfChildren(), played.commands().length];
+    const [processorBefore, commandsBefore] = [secondsOfChildren(), fakeHosts.commands().length];
     const ran = await stack.previewInBrief();
     assertSucceeded(ran);
-    const commands = played.commands().slice(commandsBefore);
+    const commands = fakeHosts.commands().slice(commandsBefore);
     const processor = secondsOfChildren() - processorBefore;
     costs.push({ seconds: ran.took, processor, connections: new Set(commands).size, commands: commands.length });
   }
@@ -92,11 +92,11 @@ async function measurePreview(
 /** Adds these nodes to the cluster, the inventory and the stack. The returned simulator keeps their Nodes Ready. */
 async function declareNodes(
   stack: TestStack,
-  { sshd }: PlayedSshHosts,
+  { sshd }: FakeSshHosts,
   nodes: readonly [string, string][],
 ): Promise<NodeSimulator> {
   await Promise.all(
-    nodes.map(([name, address]) => registerSimulatedNode({ name, address, machineId: playedMachineId(address) })),
+    nodes.map(([name, address]) => registerSimulatedNode({ name, address, machineId: fakeMachineId(address) })),
   );
   for (const [name, address] of nodes) {
     editLabFile(stackFiles.inventory, (text) => withLineInGroup(text, "nodes", name));
@@ -109,10 +109,10 @@ async function declareNodes(
   );
 }
 
-function costInWords(name: PreviewCase, count: number, without: PreviewCost, cost: PreviewCost): string {
+function describeCost(name: PreviewCase, count: number, without: PreviewCost, cost: PreviewCost): string {
   const change = (from: number, to: number): string => `${from.toFixed(1)} s → ${to.toFixed(1)} s`;
   return (
-    `${name}: ${count} nodes add ${(cost.seconds - without.seconds).toFixed(1)} s (at most ${wantedSeconds}): ` +
+    `${name}: ${count} nodes add ${(cost.seconds - without.seconds).toFixed(1)} s (at most ${maxAddedSeconds}): ` +
     `${change(without.seconds, cost.seconds)}; pulumi's processor time ${change(without.processor, cost.processor)}; ` +
     `${cost.connections} connections to nodes, ${cost.commands} commands`
   );
@@ -120,7 +120,7 @@ function costInWords(name: PreviewCase, count: number, without: PreviewCost, cos
 
 /** Times one command on every node without Pulumi, with the same concurrency as a preview. */
 async function measureCommand(
-  { sshd, knownHosts }: PlayedSshHosts,
+  { sshd, knownHosts }: FakeSshHosts,
   nodes: readonly [string, string][],
   send: (host: RemoteHost) => Promise<unknown>,
 ): Promise<string> {
@@ -131,11 +131,13 @@ async function measureCommand(
   return `${((Date.now() - started) / 1000).toFixed(1)} s`;
 }
 
-async function printFloors(played: PlayedSshHosts, nodes: readonly [string, string][]): Promise<void> {
+async function printLowerBounds(fakeHosts: FakeSshHosts, nodes: readonly [string, string][]): Promise<void> {
   const name = "master-2.example.com";
   const retiring = [{ name, words: hostPatterns(name, everyHost["master-2"] ?? "") }];
-  const empty = await measureCommand(played, nodes, (host) => host.ask(":", { what: "doing nothing", deadline: 20 }));
-  const search = await measureCommand(played, nodes, (host) => probeSearchedNode(host, retiring));
+  const empty = await measureCommand(fakeHosts, nodes, (host) =>
+    host.ask(":", { what: "doing nothing", deadline: 20 }),
+  );
+  const search = await measureCommand(fakeHosts, nodes, (host) => probeSearchedNode(host, retiring));
   console.log(`without Pulumi: an empty command on every node takes ${empty}, the preview's one command ${search}`);
 }
 
@@ -145,29 +147,30 @@ await main(async () => {
     allowPositionals: true,
   });
   const cases = (positionals.length > 0 ? positionals : Object.keys(previewCases)).map(previewCaseOf);
-  const nodes = Object.entries(playedNodeAddresses(Number(values.nodes), firstNode));
+  const nodes = Object.entries(fakeNodeAddresses(Number(values.nodes), firstNode));
   await resetLab({ masters: 3 });
   // Delete the DaemonSet, because one of its pods on every node would keep the lab's controllers busy.
-  await askLabApi("DELETE", "/apis/apps/v1/namespaces/demo/daemonsets/agent");
-  const played = await startPlayedHosts(
+  await requestLabApi("DELETE", "/apis/apps/v1/namespaces/demo/daemonsets/agent");
+  const fakeHosts = await startFakeSshHosts(
     Object.fromEntries(nodes),
     await runInHost("node-0", "cat /etc/sysconfig/flanneld"),
   );
   const simulators: NodeSimulator[] = [];
   try {
-    appendFileSync(stackFiles.knownHosts, `${played.knownHosts.join("\n")}\n`);
+    appendFileSync(stackFiles.knownHosts, `${fakeHosts.knownHosts.join("\n")}\n`);
     editLabFile(stackFiles.inventory, (text) => text.replace(/^node-0\..*\n/m, ""));
     const stack = await TestStack.create("bench", 3);
     stack.drop("node-0").edit((text) => text.replace("openshift-masters:nodes:", "$& {}"));
     const measure = async (
       added: readonly [string, string][],
-      some: readonly PreviewCase[],
+      selected: readonly PreviewCase[],
     ): Promise<[PreviewCase, PreviewCost][]> => {
-      if (added.length > 0) simulators.push(await declareNodes(stack, played, added));
-      if (some.length === 0) return [];
+      if (added.length > 0) simulators.push(await declareNodes(stack, fakeHosts, added));
+      if (selected.length === 0) return [];
       assertSucceeded(await stack.up());
       const costs: [PreviewCase, PreviewCost][] = [];
-      for (const name of some) costs.push([name, await measurePreview(stack, played, name, Number(values.runs))]);
+      for (const name of selected)
+        costs.push([name, await measurePreview(stack, fakeHosts, name, Number(values.runs))]);
       return costs;
     };
     const without = new Map([
@@ -183,14 +186,14 @@ await main(async () => {
     let isMet = true;
     for (const [name, cost] of await measure(nodes.slice(1), cases)) {
       const base = without.get(name) ?? cost;
-      console.log(costInWords(name, nodes.length, base, cost));
-      isMet &&= cost.seconds - base.seconds <= wantedSeconds;
+      console.log(describeCost(name, nodes.length, base, cost));
+      isMet &&= cost.seconds - base.seconds <= maxAddedSeconds;
     }
-    await printFloors(played, nodes);
+    await printLowerBounds(fakeHosts, nodes);
     return isMet ? 0 : 1;
   } finally {
     await Promise.all(simulators.map((simulator) => simulator.stop()));
-    await played.stop();
+    await fakeHosts.stop();
     await removeLab();
   }
 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { type Sshd, startSshd } from "../tests/remote/sshd.ts";
 
-export interface PlayedSshHosts {
+export interface FakeSshHosts {
   readonly sshd: Sshd;
   /** The temporary folder with the hosts' files. `stop` removes it. */
   readonly folder: string;
@@ -21,29 +21,29 @@ export interface PlayedSshHosts {
 }
 
 /** Returns names and loopback addresses for `count` nodes, numbered from `first`. */
-export const playedNodeAddresses = (count: number, first = 0): Record<string, string> =>
+export const fakeNodeAddresses = (count: number, first = 0): Record<string, string> =>
   Object.fromEntries(
     Array.from({ length: count }, (_, n) => [`node-${first + n}.example.com`, `127.2.${n >> 7}.${1 + (n & 127)}`]),
   );
 
-export const playedMachineId = (address: string): string => createHash("md5").update(address).digest("hex");
+export const fakeMachineId = (address: string): string => createHash("md5").update(address).digest("hex");
 
 const confIn = (hostsFolder: string, address: string): string => join(hostsFolder, address, "etc/sysconfig/flanneld");
 
 /** Creates a host's /etc, including a file that sets how long its flanneld takes to restart. */
-function plantHost(hostsFolder: string, address: string, conf: string, at: number): void {
+function createHostFiles(hostsFolder: string, address: string, conf: string, at: number): void {
   mkdirSync(join(hostsFolder, address, "etc/sysconfig"), { recursive: true });
   mkdirSync(join(hostsFolder, address, "lock"));
   for (const name of ["passwd", "group", "nsswitch.conf", "ld.so.cache", "localtime"])
     if (existsSync(join("/etc", name))) copyFileSync(join("/etc", name), join(hostsFolder, address, "etc", name));
   writeFileSync(confIn(hostsFolder, address), conf);
-  writeFileSync(join(hostsFolder, address, "etc/machine-id"), `${playedMachineId(address)}\n`);
+  writeFileSync(join(hostsFolder, address, "etc/machine-id"), `${fakeMachineId(address)}\n`);
   // The restart times are spread evenly between 0.2 and 1.0 s, in a scrambled order.
   writeFileSync(join(hostsFolder, address, "etc/restart-takes"), (0.2 + 0.8 * ((at * 0.618) % 1)).toFixed(2));
   writeFileSync(join(hostsFolder, address, "etc/started"), String(Math.ceil(Date.now() / 1000) + 1));
 }
 
-function writePlayedTools(hostsFolder: string): string {
+function writeFakeTools(hostsFolder: string): string {
   mkdirSync(join(hostsFolder, "bin"));
   const script = (path: string, text: string) => {
     writeFileSync(path, `#!/bin/sh\n${text}`, { mode: 0o755 });
@@ -93,10 +93,10 @@ function startHostNamespace(hostsFolder: string, name: string, address: string):
  * @param hosts the loopback address of each host, by name
  * @param conf the text of each host's /etc/sysconfig/flanneld
  */
-export async function startPlayedHosts(hosts: Readonly<Record<string, string>>, conf: string): Promise<PlayedSshHosts> {
+export async function startFakeSshHosts(hosts: Readonly<Record<string, string>>, conf: string): Promise<FakeSshHosts> {
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-played-"));
   const addresses = Object.values(hosts);
-  addresses.forEach((address, at) => plantHost(folder, address, conf, at));
+  addresses.forEach((address, at) => createHostFiles(folder, address, conf, at));
   writeFileSync(join(folder, "commands"), "");
   const namespaces = Object.entries(hosts).map(([name, address]) => startHostNamespace(folder, name, address));
   while (!addresses.every((address) => existsSync(join(folder, address, "pid")))) await setTimeout(100);
@@ -104,7 +104,7 @@ export async function startPlayedHosts(hosts: Readonly<Record<string, string>>, 
     "ListenAddress 0.0.0.0",
     "MaxStartups 500",
     "UseDNS no",
-    `ForceCommand ${writePlayedTools(folder)}`,
+    `ForceCommand ${writeFakeTools(folder)}`,
   ]);
   return {
     sshd,

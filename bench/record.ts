@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { formatDuration } from "../providers/formats/text/duration.ts";
-import { transcriptIn } from "../providers/remote/record/transcript.ts";
+import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
 import { nightlyRun } from "../tests/commands/sealed-run.ts";
 import { main, showProgress } from "../tools/say.ts";
 
@@ -23,8 +23,8 @@ await main(() => {
   const archive = mkdtempSync(join(tmpdir(), "openshift-masters-bench-"));
   try {
     for (let night = 1; night <= 3653; night += 1)
-      appendFileSync(transcriptIn(archive), `${nightlyRun(night).join("\n")}\n`);
-    showProgress(`the transcript has ${Math.round(statSync(transcriptIn(archive)).size / 1e6)} MB`);
+      appendFileSync(transcriptPathIn(archive), `${nightlyRun(night).join("\n")}\n`);
+    showProgress(`the transcript has ${Math.round(statSync(transcriptPathIn(archive)).size / 1e6)} MB`);
     const passed = [[], ["021500-000001"], ["021500-000001", "--html"]].map((words) => timeRecord(archive, words));
     return Promise.resolve(passed.every(Boolean) ? 0 : 1);
   } finally {

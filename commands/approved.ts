@@ -9,17 +9,17 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { approvedVariable } from "../providers/remote/record/origin.ts";
 
 /** Splits the value of `--approved` from the other arguments. Throws a Refusal if the preview would be skipped. */
-export function readApprovedOption(words: readonly string[]): { approved: string; rest: string[] } {
-  const at = words.findIndex((word) => /^--approved(?:=|$)/.test(word));
-  const [, joined] = /^--approved=(.*)$/.exec(words[at] ?? "") ?? [];
-  const approved = joined ?? words[at + 1] ?? "";
-  const rest = [...words.slice(0, at), ...words.slice(at + (joined === undefined ? 2 : 1))];
+export function parseApprovedOption(args: readonly string[]): { approved: string; rest: string[] } {
+  const at = args.findIndex((arg) => /^--approved(?:=|$)/.test(arg));
+  const [, joined] = /^--approved=(.*)$/.exec(args[at] ?? "") ?? [];
+  const approved = joined ?? args[at + 1] ?? "";
+  const rest = [...args.slice(0, at), ...args.slice(at + (joined === undefined ? 2 : 1))];
   if (approved === "" || approved.startsWith("-"))
     throw new Refusal(
       "usage",
       "--approved takes the name of a plan (7f3a-91c2-0b5d), or the file that `plan --json` has written",
     );
-  if (rest.some((word) => /^(?:-f|--skip-preview)(?:=true)?$/.test(word)))
+  if (rest.some((arg) => /^(?:-f|--skip-preview)(?:=true)?$/.test(arg)))
     throw new Refusal("usage", "--approved compares the plan that the preview comes to: leave out --skip-preview");
   return { approved, rest };
 }
@@ -55,16 +55,18 @@ export async function withPlanFile<T>(work: (path: string) => Promise<T>): Promi
   }
 }
 
-const most = 20;
+const maxDifferences = 20;
 
-export function planDifferences(approved: PlanDocument, now: PlanDocument): string[] {
-  const [before, after] = [planLines(approved), planLines(now)];
+export function planDifferences(approved: PlanDocument, current: PlanDocument): string[] {
+  const [before, after] = [planLines(approved), planLines(current)];
   const all = [
-    ...(approved.title === now.title ? [] : [`it was: ${approved.title}`, `it is:  ${now.title}`]),
+    ...(approved.title === current.title ? [] : [`it was: ${approved.title}`, `it is:  ${current.title}`]),
     ...[...before].filter((line) => !after.has(line)).map((line) => `no longer: ${line}`),
     ...[...after].filter((line) => !before.has(line)).map((line) => `new: ${line}`),
   ];
-  return all.length <= most ? all : [...all.slice(0, most), `… and ${all.length - most} more`];
+  return all.length <= maxDifferences
+    ? all
+    : [...all.slice(0, maxDifferences), `… and ${all.length - maxDifferences} more`];
 }
 
 const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>

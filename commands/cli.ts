@@ -4,9 +4,9 @@ import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/say.ts";
 import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withManualLine } from "./help.ts";
 import { enterFolder } from "./project.ts";
-import { takeOption, verbAt, wantsHelp } from "./pulumi-words.ts";
+import { takeOption, commandIndex, wantsHelp } from "./pulumi-words.ts";
 
-type SubcommandRun = (words: readonly string[]) => Promise<number>;
+type SubcommandRun = (args: readonly string[]) => Promise<number>;
 
 /** The commands are loaded on demand, because a preview needs none of them. */
 const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> = {
@@ -46,18 +46,18 @@ function printText(text: string): number {
 }
 
 await main(async () => {
-  const { value: folder, rest: typed } = takeOption(process.argv.slice(2), "--cwd", "-C");
+  const { value: folder, rest: allArgs } = takeOption(process.argv.slice(2), "--cwd", "-C");
   if (folder !== undefined) enterFolder(folder);
-  const whole = typed.join(" ");
-  const text = Object.hasOwn(texts, whole) ? texts[whole] : undefined;
+  const commandLine = allArgs.join(" ");
+  const text = Object.hasOwn(texts, commandLine) ? texts[commandLine] : undefined;
   if (text !== undefined) return printText(text());
   // As with pulumi, options may come before the command.
-  const at = verbAt(typed);
-  const [verb = "", words] = [typed[at], typed.toSpliced(at, 1)];
-  const [topic = ""] = words;
+  const at = commandIndex(allArgs);
+  const [verb = "", args] = [allArgs[at], allArgs.toSpliced(at, 1)];
+  const [topic = ""] = args;
   if (verb === "help" && isOwnCommand(topic)) return printText(helpOf(topic));
-  if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(typed);
-  if (wantsHelp(words)) return printText(helpOf(verb));
+  if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(allArgs);
+  if (wantsHelp(args)) return printText(helpOf(verb));
   const run = await commands[verb]();
-  return withManualLine(verb, () => run(words));
+  return withManualLine(verb, () => run(args));
 });

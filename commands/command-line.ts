@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { manualLine } from "../providers/formats/text/own-command.ts";
-import { manualPlaceByCode } from "../providers/formats/text/refusal-codes.ts";
+import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
@@ -29,9 +29,9 @@ export const stackOptionsOf = (values: { stack?: string; "config-file"?: string;
 });
 
 /** Runs an option parser. If it fails, throws a Refusal with its error and the command's usage. */
-export function withUsage<T>(command: OwnCommandName, read: () => T): T {
+export function withUsage<T>(command: OwnCommandName, parse: () => T): T {
   try {
-    return read();
+    return parse();
   } catch (error) {
     throw new Refusal("usage", `${messageOf(error)}\n${usageOf(command)}`);
   }
@@ -64,29 +64,29 @@ export function printOrWrite(text: string, output: string | undefined): void {
     }
 }
 
-export const formOptions = { html: flagOption, json: flagOption, output: textOption };
-export type DocumentForm = "text" | "html" | "json";
+export const formatOptions = { html: flagOption, json: flagOption, output: textOption };
+export type DocumentFormat = "text" | "html" | "json";
 
 /** @throws Error if both flags are given */
-export function chosenForm({ html, json }: { readonly html: boolean; readonly json: boolean }): DocumentForm {
+export function chosenFormat({ html, json }: { readonly html: boolean; readonly json: boolean }): DocumentFormat {
   if (html && json) throw new Error("one form at a time");
   return html ? "html" : json ? "json" : "text";
 }
 
-export const documentIn = <T>(
-  form: DocumentForm,
+export const renderDocument = <T>(
+  form: DocumentFormat,
   document: T,
   pages: Readonly<Record<"text" | "html", (document: T) => string>>,
 ): string => (form === "json" ? `${JSON.stringify(document, null, 2)}\n` : pages[form](document));
 
 /** After a negative result, prints a link to the manual (except with JSON output), and returns exit status 1. */
-export function endWithManualLine(form: DocumentForm, code: keyof typeof manualPlaceByCode): 1 {
-  if (form !== "json") process.stderr.write(`\n${manualLine(manualPlaceByCode[code])}\n`);
+export function failWithManualLink(form: DocumentFormat, code: keyof typeof manualLocationByCode): 1 {
+  if (form !== "json") process.stderr.write(`\n${manualLine(manualLocationByCode[code])}\n`);
   return 1;
 }
 
 /** Returns true if the user answers yes. Stdin must be a terminal. */
-export async function askToConfirm(question: string): Promise<boolean> {
+export async function promptToConfirm(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const answer = await terminal.question(`${question} (yes/no) `);
   terminal.close();

@@ -7,21 +7,21 @@ import { collectCertificateReport } from "../providers/checks/collect-certificat
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { sharedFactProbes, sharedSearchProbes } from "../providers/engine/lifecycle/shared-probes.ts";
-import { usualSeconds } from "../providers/engine/lifecycle/step-durations.ts";
+import { loadStepEstimator } from "../providers/engine/lifecycle/step-durations.ts";
 import { withObservedNames } from "../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
-import { standingNow } from "../providers/engine/pages/cluster-status.ts";
+import { describeCurrentStatus } from "../providers/engine/pages/cluster-status.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/say.ts";
 import {
-  type DocumentForm,
-  chosenForm,
-  documentIn,
-  endWithManualLine,
-  formOptions,
+  type DocumentFormat,
+  chosenFormat,
+  renderDocument,
+  failWithManualLink,
+  formatOptions,
   pathOption,
   printOrWrite,
   requireWritable,
@@ -30,41 +30,41 @@ import {
   withUsage,
 } from "./command-line.ts";
 import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
-import { type Diagnosis, answerFor, hostStates, noChangeOf, retirementOf } from "./documents/diagnosis.ts";
+import { type Diagnosis, checkRetirement, hostStates, noChangeOf, retirementOf } from "./documents/diagnosis.ts";
 import { driftAndCertificates } from "./documents/findings.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 interface DoctorOptions extends StackOptions {
-  readonly form: DocumentForm;
+  readonly form: DocumentFormat;
   readonly output: string | undefined;
 }
 
-export const doctorOptions = (words: readonly string[]): DoctorOptions =>
+export const doctorOptions = (args: readonly string[]): DoctorOptions =>
   withUsage("doctor", () => {
-    const { values } = parseArgs({ args: [...words], options: { ...formOptions, ...stackOptions } });
-    return { form: chosenForm(values), output: pathOption(values.output), ...stackOptionsOf(values) };
+    const { values } = parseArgs({ args: [...args], options: { ...formatOptions, ...stackOptions } });
+    return { form: chosenFormat(values), output: pathOption(values.output), ...stackOptionsOf(values) };
   });
 
-export async function doctorCommand(words: readonly string[]): Promise<number> {
-  const options = doctorOptions(words);
+export async function doctorCommand(args: readonly string[]): Promise<number> {
+  const options = doctorOptions(args);
   requireWritable(options.output);
   const session = new Session(retirementChain, await openStack(options), sshDriver);
   const diagnosis = await diagnose(session, options.quiet).finally(() => session.close());
-  printOrWrite(documentIn(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
+  printOrWrite(renderDocument(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
   if (diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;
-  return endWithManualLine(options.form, "change-refused");
+  return failWithManualLink(options.form, "change-refused");
 }
 
 export async function diagnose(session: Session, isQuiet: boolean): Promise<Diagnosis> {
   const { settings } = session;
   const names = Object.keys(settings.masters);
   if (names.length === 0) throw new Refusal("settings", "no master is declared");
-  const secondsOf = await usualSeconds(session.archive);
+  const secondsOf = await loadStepEstimator(session.archive);
   const collect = async () => {
     session.replaceProbes(sharedFactProbes(session.driver.probes, names));
-    const seen = await session.look(noChangeOf(settings));
+    const initial = await session.look(noChangeOf(settings));
     const searched = names.flatMap((name) =>
-      leavingPatterns(seen.world, withObservedNames(seen.world, retirementOf(name, settings))),
+      leavingPatterns(initial.world, withObservedNames(initial.world, retirementOf(name, settings))),
     );
     session.replaceProbes(sharedSearchProbes(session.driver.probes, searched));
     const [retirements, profiles, certificates] = await Promise.all([
@@ -74,8 +74,8 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
           ...(await session.look(retirementOf(name, settings), undefined, preflight.extraFacts)),
         })),
       ),
-      collectProfiles(session, seen.world, addressesOf(settings.masters)),
-      collectCertificateReport(session, seen.world),
+      collectProfiles(session, initial.world, addressesOf(settings.masters)),
+      collectCertificateReport(session, initial.world),
     ]);
     const { world, change } = await session.look(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
     return { retirements, profiles, world, change, certificates };
@@ -83,13 +83,13 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
   const { retirements, profiles, world, change, certificates } = await (isQuiet
     ? collect()
     : withProgress("checking the cluster", collect));
-  const masters = retirements.map((each) => answerFor(each.name, each.world, each.change, secondsOf));
+  const masters = retirements.map((each) => checkRetirement(each.name, each.world, each.change, secondsOf));
   const made = new Date(session.driver.clock.now());
   const backups = await lastCompleteBackups(session.archive, names, made.getTime());
   return {
     format: 1,
     made: made.toISOString(),
-    standing: standingNow(world, change),
+    standing: describeCurrentStatus(world, change),
     hosts: hostStates(world, change, backups),
     masters,
     ...driftAndCertificates(profiles, certificates, made),

@@ -12,11 +12,11 @@ import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/say.ts";
 import {
-  type DocumentForm,
-  chosenForm,
-  documentIn,
-  endWithManualLine,
-  formOptions,
+  type DocumentFormat,
+  chosenFormat,
+  renderDocument,
+  failWithManualLink,
+  formatOptions,
   pathOption,
   printOrWrite,
   requireWritable,
@@ -34,41 +34,41 @@ interface DrillOptions extends StackOptions {
   readonly master: string | undefined;
   readonly identity: string | undefined;
   readonly programs: string | undefined;
-  readonly form: DocumentForm;
+  readonly form: DocumentFormat;
   readonly output: string | undefined;
 }
 
-export const drillOptions = (words: readonly string[]): DrillOptions =>
+export const drillOptions = (args: readonly string[]): DrillOptions =>
   withUsage("drill", () => {
     const options = {
       master: textOption,
       identity: textOption,
       programs: textOption,
-      ...formOptions,
+      ...formatOptions,
       ...stackOptions,
     };
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
     if (positionals.length > 1) throw new Error("one set at a time");
     return {
       set: positionals[0],
       master: values.master,
       identity: pathOption(values.identity),
       programs: pathOption(values.programs),
-      form: chosenForm(values),
+      form: chosenFormat(values),
       output: pathOption(values.output),
       ...stackOptionsOf(values),
     };
   });
 
-export async function drillCommand(words: readonly string[]): Promise<number> {
-  const options = drillOptions(words);
+export async function drillCommand(args: readonly string[]): Promise<number> {
+  const options = drillOptions(args);
   const { form, output, quiet } = options;
   requireWritable(output);
   const write = (report: DrillReport): void => {
     // If the drill was not attempted, text output needs no report, because the error message says everything.
     const prints = !quiet && (form !== "text" || report.result !== "not tried");
     if (prints || output !== undefined)
-      printOrWrite(documentIn(form, report, { text: drillText, html: drillHtml }), output);
+      printOrWrite(renderDocument(form, report, { text: drillText, html: drillHtml }), output);
   };
   const { report, code = "drill-failed" } = await drillStack(options).catch((error: unknown) => {
     // Overwrite the report of an earlier drill, which would still say that the backup boots.
@@ -78,7 +78,7 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
   if (quiet || output !== undefined) process.stderr.write(drillProblems(report));
   write(report);
   if (report.result === "not tried") throw new Refusal(code, report.cause ?? "");
-  return report.result === "passed" ? 0 : endWithManualLine(form, "drill-failed");
+  return report.result === "passed" ? 0 : failWithManualLink(form, "drill-failed");
 }
 
 async function drillStack(options: DrillOptions): Promise<DrillOutcome> {

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { sha256Hex } from "../providers/formats/text/sha256.ts";
 import type { RunSummary } from "../providers/remote/record/read.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
-import { type JournalLines, linesOfRuns, proveRecord, withDetails } from "./recorded-lines.ts";
+import { type JournalLines, linesOfRuns, verifyRecord, withDetails } from "./recorded-lines.ts";
 
 export interface RecordSources {
   /** The transcript's lines, plus the journals' lines for runs that are missing from the transcript. */
@@ -44,7 +44,7 @@ export function evidenceOf(
     isAlive,
     backups: attempts.flatMap(({ run }) => backupsOf(archive, run)),
     digest: { sha256: sha256Hex(runLines.join("\n")), lines: runLines.length },
-    proof: proveRecord(linesOfRuns(runLines, inTranscript), journals),
+    proof: verifyRecord(linesOfRuns(runLines, inTranscript), journals),
   };
 }
 
@@ -52,8 +52,12 @@ export function evidenceOf(
 function isSameRetirement({ begin: earlier }: RunSummary, { begin: later }: RunSummary): boolean {
   const hosts = (begin: RunSummary["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
   if (hosts(earlier) !== hosts(later) || String(earlier?.returns) !== String(later?.returns)) return false;
-  const [was, now] = [earlier?.nodes ?? [], new Set(later?.nodes)];
-  return hosts(later) !== "" || was.length + now.size === 0 || was.some((name) => now.has(name));
+  const [earlierNodes, laterNodes] = [earlier?.nodes ?? [], new Set(later?.nodes)];
+  return (
+    hosts(later) !== "" ||
+    earlierNodes.length + laterNodes.size === 0 ||
+    earlierNodes.some((name) => laterNodes.has(name))
+  );
 }
 
 const backupManifest = z.object({
@@ -71,7 +75,7 @@ function backupsOf(archive: string, run: string): RunBackup[] {
       .filter((name) => name.includes(run) && name.endsWith(".json"))
       .sort()
       .flatMap((name) => {
-        const manifest = backupManifest.safeParse(jsonIn(join(archive, folder, name)));
+        const manifest = backupManifest.safeParse(readJsonFile(join(archive, folder, name)));
         return manifest.success && manifest.data.run === run ? [manifest.data] : [];
       }),
   );
@@ -86,7 +90,7 @@ function entriesOf(folder: string): string[] {
   }
 }
 
-function jsonIn(path: string): unknown {
+function readJsonFile(path: string): unknown {
   try {
     return JSON.parse(readFileSync(path, "utf8"));
   } catch {

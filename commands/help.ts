@@ -1,5 +1,5 @@
 /** The `--help` text of each command, and the link to the manual that follows a command's refusal. */
-import { type ManualPlace, manualLine, ownCommand } from "../providers/formats/text/own-command.ts";
+import { type ManualLocation, manualLine, ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, manualLineOf } from "../providers/formats/text/refusal.ts";
 
 interface CommandHelp {
@@ -10,17 +10,17 @@ interface CommandHelp {
   readonly details?: string;
   /** Example arguments, without the command's name. */
   readonly example: string;
-  readonly manual: ManualPlace;
+  readonly manual: ManualLocation;
 }
 
-const whichStack = "[--stack <name> | --config-file <path>] [--cwd <folder>] [--quiet]";
+const stackUsage = "[--stack <name> | --config-file <path>] [--cwd <folder>] [--quiet]";
 
 const stackHelp = `The stack is that of --config-file or --stack (-s), else of PULUMI_STACK, else
 the only one; \`stack select\` is ignored. It is named on stderr unless --quiet.
 --cwd (-C) runs the command in another folder.`;
 
 /** Help for the pulumi commands that the manual uses. */
-export const helpOfPulumi = {
+export const pulumiCommandHelp = {
   preview: {
     what: "what a change of the configuration would do on every host",
     usage: "[--diff]",
@@ -84,7 +84,7 @@ masters as they are". A bare pulumi takes the subject of the last git commit.`,
   },
 } as const satisfies Record<string, CommandHelp>;
 
-const helpOfOwn = {
+const ownCommandHelp = {
   init: {
     what: "write a project for the cluster of an Ansible inventory",
     usage: "[--inventory <file or folder>]\n    [--stack <name>] [--user <name>] [--key <private key>] [--yes]",
@@ -111,7 +111,7 @@ Node's, else the one nearest to the masters.`,
   },
   doctor: {
     what: "could a master be retired now? looks, and touches nothing",
-    usage: `[--html | --json] [--output <file>]\n    ${whichStack}`,
+    usage: `[--html | --json] [--output <file>]\n    ${stackUsage}`,
     details: `It also lists degraded masters, differences between the masters, certificates
 that expire within 90 days and pending certificate requests (docs/health.md).
 
@@ -134,7 +134,7 @@ accept; 1 when something has to be mended first, or nothing could be asked.`,
   },
   report: {
     what: "what is left to do for the retired hosts; changes nothing",
-    usage: `[<host>…] [--html | --json] [--output <file>]\n    ${whichStack}`,
+    usage: `[<host>…] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     details: `  <host>  only these retired hosts; by default all in the stack's state
 It checks the hosts again, so an action disappears once it is done. Nothing
 further is run on an address whose host key or machine id has changed.
@@ -148,7 +148,7 @@ is left, or could not be checked.`,
     what: "the runs that changed something, and their steps",
     usage: `[<run>] [--journals] [--commands] [--all]
     [--html [--output <file>]] [--archive <folder>]
-    ${whichStack}`,
+    ${stackUsage}`,
     details: `  <run>       that run, step by step; also as <date>-<run>, as backups have it
   --commands  with the commands themselves
   --journals  compared with the hosts' journals; read from them, or from
@@ -163,7 +163,7 @@ Exit status: 1 when a line of the record was altered.`,
   },
   backup: {
     what: "take a fresh set of backups, and change nothing else",
-    usage: whichStack,
+    usage: stackUsage,
     details: `  --quiet  print only what went wrong
 Exit status: 0 when every declared master and etcd are backed up; 1 when
 anything is missing: what could be taken, was.`,
@@ -174,7 +174,7 @@ anything is missing: what could be taken, was.`,
     what: "boot the newest set of backups on this machine, closed off",
     usage: `[<set>] [--master <name>] [--identity <file>]
     [--programs <folder>] [--html | --json] [--output <file>]
-    ${whichStack}`,
+    ${stackUsage}`,
     details: `  <set>       its name, its run or one of its files; by default the newest that
               has a snapshot, a master's archive and a member's /etc/etcd
   --master    whose API starts; by default the snapshot's host, else the first
@@ -192,7 +192,7 @@ Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
     usage: `--host <host> --from <archive>
     [--files <absolute name>…] [--list] [--yes] [--skip-links] [--other-machine]
     [--address <address>] [--sha256 <hash>]
-    ${whichStack}`,
+    ${stackUsage}`,
     details: `  --files          only these files and folders
   --list           show what differs, and write nothing
   --yes            do not ask first
@@ -205,7 +205,7 @@ Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
   },
   lock: {
     what: "show who works on the masters, or clear what a dead run left",
-    usage: `show | clear\n    ${whichStack}`,
+    usage: `show | clear\n    ${stackUsage}`,
     details: `  show   for each master: free, or the run, user, machine, process, connection
   clear  end a holder whose owner is proved to be gone: the other end has closed
          the connection; or, asked on the owner's machine, its process is not
@@ -215,16 +215,16 @@ Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
   },
 } as const satisfies Record<string, CommandHelp>;
 
-export type OwnCommandName = keyof typeof helpOfOwn;
-export type CommandName = OwnCommandName | keyof typeof helpOfPulumi;
-export const helpByName: Readonly<Record<CommandName, CommandHelp>> = { ...helpOfPulumi, ...helpOfOwn };
+export type OwnCommandName = keyof typeof ownCommandHelp;
+export type CommandName = OwnCommandName | keyof typeof pulumiCommandHelp;
+export const helpByName: Readonly<Record<CommandName, CommandHelp>> = { ...pulumiCommandHelp, ...ownCommandHelp };
 
-export const isOwnCommand = (name: string): name is OwnCommandName => Object.hasOwn(helpOfOwn, name);
+export const isOwnCommand = (name: string): name is OwnCommandName => Object.hasOwn(ownCommandHelp, name);
 
 /** Returns the command line as the user would type it. A checkout has no npm script for `init` and `migrate`. */
-function commandAsTyped(name: CommandName, words: string): string {
-  if (name === "init" || name === "migrate") return `npx openshift-masters ${name} ${words}`;
-  return isOwnCommand(name) ? ownCommand(name, words) : ownCommand("pulumi", name, words);
+function commandAsTyped(name: CommandName, args: string): string {
+  if (name === "init" || name === "migrate") return `npx openshift-masters ${name} ${args}`;
+  return isOwnCommand(name) ? ownCommand(name, args) : ownCommand("pulumi", name, args);
 }
 
 export const usageOf = (name: CommandName): string => `usage: ${commandAsTyped(name, helpByName[name].usage)}`;
@@ -235,7 +235,7 @@ export function helpOf(name: CommandName): string {
     `${name}: ${what}`,
     usageOf(name),
     details,
-    usage.includes(whichStack) ? stackHelp : undefined,
+    usage.includes(stackUsage) ? stackHelp : undefined,
     `example: ${commandAsTyped(name, example)}`,
     manualLine(manual),
   ];

@@ -14,7 +14,7 @@ import { type Settings, checkSettings } from "../providers/formats/settings.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
 
 /** Runs a pulumi command and returns its parsed JSON output. */
-export type PulumiQuestion = (...words: readonly string[]) => Promise<unknown>;
+export type PulumiQuery = (...args: readonly string[]) => Promise<unknown>;
 
 const configSchema = z.record(
   z.string(),
@@ -32,14 +32,14 @@ const stateSchema = z.object({
  * @param config the arguments that select the configuration file
  * @throws Error if the state or the configuration cannot be read
  */
-export async function historyMessage(ask: PulumiQuestion, config: readonly string[]): Promise<string> {
-  const [state, configured] = await Promise.all([ask("stack", "export"), ask("config", "--json", ...config)]);
+export async function historyMessage(query: PulumiQuery, config: readonly string[]): Promise<string> {
+  const [state, configured] = await Promise.all([query("stack", "export"), query("config", "--json", ...config)]);
   const [first, last] = ["Preflight", "RetirementReport"].map((type) => ledgerOf(type, state));
-  return describeRequests(first, last, listsIn(configured));
+  return describeRequests(first, last, parseHostSettings(configured));
 }
 
 /** Reads only the keys that determine the hosts. Other keys may be secrets, which pulumi does not print. */
-function listsIn(configured: unknown): Settings {
+function parseHostSettings(configured: unknown): Settings {
   const all = configSchema.parse(configured);
   const lists = ["masters", "nodes", "etcd", "acknowledge"].map((key) => [
     key,

@@ -19,10 +19,10 @@ interface InitOptions {
   readonly yes: boolean;
 }
 
-const initOptions = (words: readonly string[]): InitOptions =>
+const initOptions = (args: readonly string[]): InitOptions =>
   withUsage("init", () => {
     const options = { inventory: textOption, stack: stackOption, user: textOption, key: textOption, yes: flagOption };
-    const { values } = parseArgs({ args: [...words], options });
+    const { values } = parseArgs({ args: [...args], options });
     const { inventory = defaultInventory().path, user, key, yes } = values;
     return {
       inventory: resolve(expandAnsiblePath(inventory)),
@@ -33,22 +33,22 @@ const initOptions = (words: readonly string[]): InitOptions =>
     };
   });
 
-export async function initCommand(words: readonly string[]): Promise<number> {
-  const options = initOptions(words);
+export async function initCommand(args: readonly string[]): Promise<number> {
+  const options = initOptions(args);
   const config = `Pulumi.${options.stack}.yaml`;
   if (existsSync(config)) throw new Refusal("usage", `${resolve(config)} is there already, and stays as it is`);
   const setup = await findProjectSetup(options);
   const write = (name: string, text: string): void => {
-    const isThere = existsSync(name);
-    if (!isThere) writeFileSync(name, text, { mode: 0o644, flag: "wx" });
-    console.log(`${name}: ${isThere ? "is there already, and stays as it is" : "written"}`);
+    const exists = existsSync(name);
+    if (!exists) writeFileSync(name, text, { mode: 0o644, flag: "wx" });
+    console.log(`${name}: ${exists ? "is there already, and stays as it is" : "written"}`);
   };
   const backend = hasBackend() ? undefined : "file://./state?metadata=skip";
   if (backend !== undefined) mkdirSync("state", { recursive: true, mode: 0o700 });
   write("Pulumi.yaml", projectText(backend));
   write("index.js", programText);
   write(".gitignore", ignoreText);
-  await makeStack(options.stack);
+  await createStack(options.stack);
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
   writeFileSync(config, `${salt}${configText(setup)}`);
@@ -62,7 +62,7 @@ const hasBackend = (): boolean =>
   existsSync(join(process.env["PULUMI_HOME"] ?? join(homedir(), ".pulumi"), "credentials.json"));
 
 /** @throws Refusal if pulumi fails to create the stack */
-async function makeStack(name: string): Promise<void> {
+async function createStack(name: string): Promise<void> {
   const { program, env } = await pulumiProgram();
   const { status } = spawnSync(program, ["stack", "select", "--create", name], { stdio: "inherit", env });
   if (status !== 0)

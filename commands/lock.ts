@@ -1,36 +1,36 @@
 /** `lock show` reports who holds the lock on each master. `lock clear` frees it if its owner is certainly gone. */
 import { parseArgs } from "node:util";
-import { ownLogInOf } from "../providers/formats/settings.ts";
+import { hostLoginSettings } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { clearHostLock, lookAtHostLock } from "../providers/remote/lock/inspect.ts";
+import { clearHostLock, probeHostLock } from "../providers/remote/lock/inspect.ts";
 import { lockPath } from "../providers/remote/lock/script.ts";
-import { showLock } from "../providers/remote/lock/status.ts";
-import { judgingMachine } from "../providers/remote/machine/process.ts";
+import { formatLock } from "../providers/remote/lock/status.ts";
+import { localMachine } from "../providers/remote/machine/process.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
-export const lockOptions = (words: readonly string[]): StackOptions & { verb: "show" | "clear" } =>
+export const lockOptions = (args: readonly string[]): StackOptions & { verb: "show" | "clear" } =>
   withUsage("lock", () => {
-    const { values, positionals } = parseArgs({ args: [...words], options: stackOptions, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args: [...args], options: stackOptions, allowPositionals: true });
     const [verb, ...more] = positionals;
     if (more.length > 0 || (verb !== "show" && verb !== "clear")) throw new Error("show or clear?");
     return { verb, ...stackOptionsOf(values) };
   });
 
-export async function lockCommand(words: readonly string[]): Promise<number> {
-  const options = lockOptions(words);
+export async function lockCommand(args: readonly string[]): Promise<number> {
+  const options = lockOptions(args);
   const settings = await openStack(options);
   const connections = new Connections(settings.ssh);
   const hosts = Object.entries(settings.masters).map(([name, { address }]) =>
-    connections.host({ name, address, logIn: ownLogInOf(settings, name) }),
+    connections.host({ name, address, logIn: hostLoginSettings(settings, name) }),
   );
   try {
     const report = options.verb === "show" ? showLockOf : clearLockOf;
     const good = await Promise.all(
-      hosts.map(async (host) => printReport(host, await report(host).catch(unansweredReport))),
+      hosts.map(async (host) => printReport(host, await report(host).catch(unreachableReport))),
     );
     return good.every(Boolean) ? 0 : 1;
   } finally {
@@ -45,19 +45,19 @@ interface LockReport {
 }
 
 async function showLockOf(host: RemoteHost): Promise<LockReport> {
-  return { good: true, lines: showLock(await lookAtHostLock(host), judgingMachine()) };
+  return { good: true, lines: formatLock(await probeHostLock(host), localMachine()) };
 }
 
 async function clearLockOf(host: RemoteHost): Promise<LockReport> {
-  const before = showLock(await lookAtHostLock(host), judgingMachine());
-  const cleared = await clearHostLock(host, judgingMachine);
+  const before = formatLock(await probeHostLock(host), localMachine());
+  const cleared = await clearHostLock(host, localMachine);
   if (cleared.did === "free") return { good: true, lines: ["free"] };
   if (cleared.did === "kept") return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
-  const proof = `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`;
-  return { good: true, lines: [...before.slice(0, -1), proof] };
+  const message = `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`;
+  return { good: true, lines: [...before.slice(0, -1), message] };
 }
 
-const unansweredReport = (error: unknown): LockReport => ({
+const unreachableReport = (error: unknown): LockReport => ({
   good: false,
   lines: [`cannot be told: ${messageOf(error)}`],
 });

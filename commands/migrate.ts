@@ -3,9 +3,9 @@ import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
 import { ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
-import { askPulumi } from "../tools/engine.ts";
+import { queryPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
-import { stackWords, takeOption } from "./pulumi-words.ts";
+import { stackArgs, takeOption } from "./pulumi-words.ts";
 
 /** Points each of our resources in an exported state at the package, and leaves everything else unchanged. */
 export function migratedState(text: string): { text: string; changed: number } {
@@ -24,11 +24,11 @@ export function migratedState(text: string): { text: string; changed: number } {
   return { text: JSON.stringify(state, null, 4), changed };
 }
 
-export async function migrateCommand(words: readonly string[]): Promise<number> {
-  const stack = stackWords(words);
-  if (takeOption(words, "--stack", "-s").rest.length > 0) throw new Refusal("usage", usageOf("migrate"));
+export async function migrateCommand(commandArgs: readonly string[]): Promise<number> {
+  const stack = stackArgs(commandArgs);
+  if (takeOption(commandArgs, "--stack", "-s").rest.length > 0) throw new Refusal("usage", usageOf("migrate"));
   const pulumi = (...args: readonly string[]): Promise<string> =>
-    askPulumi([...args, ...stack]).catch((error: unknown) => {
+    queryPulumi([...args, ...stack]).catch((error: unknown) => {
       throw new Refusal("usage", `pulumi ${args.join(" ")} failed, and the state is as it was: ${messageOf(error)}`);
     });
   const before = await pulumi("stack", "export");

@@ -30,11 +30,11 @@ interface PlanOptions extends StackChoice {
   readonly output: string | undefined;
 }
 
-export const planOptions = (words: readonly string[]): PlanOptions =>
+export const planOptions = (args: readonly string[]): PlanOptions =>
   withUsage("plan", () => {
     const flags = { html: flagOption, markdown: flagOption, json: flagOption, schema: flagOption };
     const options = { ...flags, output: textOption, stack: stackOption, "config-file": textOption };
-    const { values } = parseArgs({ args: [...words], options });
+    const { values } = parseArgs({ args: [...args], options });
     const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
     if (forms.length > 1) throw new Error("one form at a time");
     return {
@@ -45,8 +45,8 @@ export const planOptions = (words: readonly string[]): PlanOptions =>
     };
   });
 
-export async function planCommand(words: readonly string[]): Promise<number> {
-  const { form, output, stack, configFile } = planOptions(words);
+export async function planCommand(args: readonly string[]): Promise<number> {
+  const { form, output, stack, configFile } = planOptions(args);
   requireWritable(output);
   // The preview needs an absolute path, as it runs in the project's folder. The document shows the path as typed.
   const previewed = stackArguments(stack, pathOption(configFile));

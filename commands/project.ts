@@ -5,7 +5,7 @@ import { isCheckout, programRoot } from "../providers/formats/text/own-command.t
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
-let isFolderNamed = false;
+let hasCwdOption = false;
 
 /** Applies `--cwd`. Throws a Refusal if the folder cannot be entered. */
 export function enterFolder(folder: string): void {
@@ -14,15 +14,15 @@ export function enterFolder(folder: string): void {
   } catch (error) {
     throw new Refusal("usage", `cannot change to the folder "${folder}" (${errorCode(error)}): check --cwd`);
   }
-  isFolderNamed = true;
+  hasCwdOption = true;
 }
 
 /** Returns the folder in which pulumi starts. A checkout is its own project, unless `--cwd` selects another. */
-export const workingFolder = (): string => (isCheckout && !isFolderNamed ? programRoot : process.cwd());
+export const workingFolder = (): string => (isCheckout && !hasCwdOption ? programRoot : process.cwd());
 
 /** Tries the file extensions in the same order as pulumi. */
 export const projectFileIn = (folder: string): string | undefined =>
-  ["json", "yaml", "yml"].map((ending) => join(folder, `Pulumi.${ending}`)).find((path) => existsSync(path));
+  ["json", "yaml", "yml"].map((extension) => join(folder, `Pulumi.${extension}`)).find((path) => existsSync(path));
 
 /** Searches upwards for a folder with a project file, as pulumi does. Falls back to the working folder. */
 export function projectFolder(): string {

@@ -2,30 +2,30 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { askPulumi, pulumiProgram } from "../tools/engine.ts";
+import { queryPulumi, pulumiProgram } from "../tools/engine.ts";
 import { main } from "../tools/say.ts";
-import { type CommandName, helpOf, helpOfPulumi, withManualLine } from "./help.ts";
+import { type CommandName, helpOf, pulumiCommandHelp, withManualLine } from "./help.ts";
 import { workingFolder } from "./project.ts";
-import { fromVerb, readableWords, stackWords, wantsHelp, wantsMessage } from "./pulumi-words.ts";
+import { argsFromCommand, withDefaultOptions, stackArgs, wantsHelp, needsHistoryMessage } from "./pulumi-words.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
-export async function pulumiCommand(words: readonly string[]): Promise<number> {
-  const about = words[0] === "help" ? words.slice(1) : wantsHelp(words) ? words : [];
-  const explained = explainedCommand(about);
-  if (explained !== undefined) {
+export async function pulumiCommand(args: readonly string[]): Promise<number> {
+  const helpArgs = args[0] === "help" ? args.slice(1) : wantsHelp(args) ? args : [];
+  const helpTopic = findHelpTopic(helpArgs);
+  if (helpTopic !== undefined) {
     // Our help comes last, because pulumi's own help is longer than a screen.
-    const code = await runInProject(words, {});
-    process.stdout.write(`\n${helpOf(explained)}`);
+    const code = await runInProject(args, {});
+    process.stdout.write(`\n${helpOf(helpTopic)}`);
     return code;
   }
-  if (words.some((word) => word.startsWith("--approved")))
+  if (args.some((arg) => arg.startsWith("--approved")))
     return withManualLine("up", async () => {
-      const { readApprovedOption, upApproved } = await import("./approved.ts");
-      const { approved, rest } = readApprovedOption(words);
+      const { parseApprovedOption: readApprovedOption, upApproved } = await import("./approved.ts");
+      const { approved, rest } = readApprovedOption(args);
       return upApproved(approved, (more) => runInProject(rest, more));
     });
   const { program, env } = await pulumiProgram();
-  const all = await preparedWords(words);
+  const all = await prepareArgs(args);
   // With `execve`, pulumi itself handles the terminal, the signals and the exit code.
   return process.execve === undefined
     ? spawnPulumi(program, all, env)
@@ -33,25 +33,25 @@ export async function pulumiCommand(words: readonly string[]): Promise<number> {
 }
 
 /** Returns the pulumi command in these arguments, if we have our own help text for it. */
-function explainedCommand(words: readonly string[]): CommandName | undefined {
-  const typed = `${fromVerb(words).join(" ")} `;
-  return (Object.keys(helpOfPulumi) as CommandName[]).find((name) => typed.startsWith(`${name} `));
+function findHelpTopic(args: readonly string[]): CommandName | undefined {
+  const typed = `${argsFromCommand(args).join(" ")} `;
+  return (Object.keys(pulumiCommandHelp) as CommandName[]).find((name) => typed.startsWith(`${name} `));
 }
 
 /** Changes to the working folder, and returns the arguments with our default options and history message. */
-async function preparedWords(words: readonly string[]): Promise<string[]> {
+async function prepareArgs(args: readonly string[]): Promise<string[]> {
   process.chdir(workingFolder());
-  return readableWords(words, wantsMessage(words) ? await messageOfRun(words) : undefined);
+  return withDefaultOptions(args, needsHistoryMessage(args) ? await tryHistoryMessage(args) : undefined);
 }
 
-async function runInProject(words: readonly string[], more: Readonly<Record<string, string>>): Promise<number> {
+async function runInProject(args: readonly string[], more: Readonly<Record<string, string>>): Promise<number> {
   const { program, env } = await pulumiProgram();
-  return spawnPulumi(program, await preparedWords(words), { ...env, ...more });
+  return spawnPulumi(program, await prepareArgs(args), { ...env, ...more });
 }
 
 /** Runs pulumi as a child. A terminal sends its signals to both processes, so those are not forwarded. */
-function spawnPulumi(program: string, words: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const child = spawn(program, words, { stdio: "inherit", env });
+function spawnPulumi(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+  const child = spawn(program, args, { stdio: "inherit", env });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const)
     process.on(signal, () => {
       if (signal === "SIGTERM" || !process.stdin.isTTY) child.kill(signal);
@@ -65,13 +65,13 @@ function spawnPulumi(program: string, words: readonly string[], env: NodeJS.Proc
 if (process.argv[1] === join(import.meta.dirname, "pulumi.ts")) await main(() => pulumiCommand(process.argv.slice(2)));
 
 /** Returns undefined if the stack cannot be read. Pulumi then reports the error itself. */
-async function messageOfRun(words: readonly string[]): Promise<string | undefined> {
-  const ask = async (...more: readonly string[]): Promise<unknown> =>
-    JSON.parse(await askPulumi([...more, ...stackWords(words)]));
-  const file = /--config-file[ =](\S+)/.exec(words.join(" "))?.[1];
+async function tryHistoryMessage(args: readonly string[]): Promise<string | undefined> {
+  const query = async (...more: readonly string[]): Promise<unknown> =>
+    JSON.parse(await queryPulumi([...more, ...stackArgs(args)]));
+  const file = /--config-file[ =](\S+)/.exec(args.join(" "))?.[1];
   const config = file === undefined ? [] : ["--config-file", file];
   try {
-    return await (await import("./history-message.ts")).historyMessage(ask, config);
+    return await (await import("./history-message.ts")).historyMessage(query, config);
   } catch {
     return undefined;
   }

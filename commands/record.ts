@@ -9,8 +9,8 @@ import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
-import { runStory, runTable } from "../providers/remote/record/show.ts";
-import { transcriptIn } from "../providers/remote/record/transcript.ts";
+import { formatRunDetails, runTable } from "../providers/remote/record/show.ts";
+import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
 import {
   flagOption,
   pathOption,
@@ -25,18 +25,18 @@ import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
 import {
   linesOfRuns,
-  proveRecord,
+  verifyRecord,
   readJournals,
   runsOnlyInJournals,
-  unreadInWords,
+  describeUnreadLines,
   withDetails,
 } from "./recorded-lines.ts";
 import { type StackOptions, openStack, passphraseVariable } from "./stack-settings.ts";
 import { transcriptLines } from "./transcript-file.ts";
 
 /** The limits on listed runs, and on the lines printed for one run. `--all` lifts both. */
-const mostRuns = 50;
-const mostLines = 2000;
+const maxRuns = 50;
+const maxLines = 2000;
 
 interface RecordOptions extends StackOptions {
   readonly run: string | undefined;
@@ -50,11 +50,11 @@ interface RecordOptions extends StackOptions {
   readonly archive: string | undefined;
 }
 
-export const recordOptions = (words: readonly string[]): RecordOptions =>
+export const recordOptions = (args: readonly string[]): RecordOptions =>
   withUsage("record", () => {
     const switches = { commands: flagOption, all: flagOption, html: flagOption, journals: flagOption };
     const options = { ...switches, archive: textOption, output: textOption, ...stackOptions };
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
     if (positionals.length > 1) throw new Error("one run at a time");
     if (values.output !== undefined && !values.html) throw new Error("--output goes with --html");
     const { commands, all, html, journals } = values;
@@ -80,11 +80,11 @@ function isRunAlive({ begin }: RunSummary): boolean {
   return since !== undefined && since <= Date.parse(begin.at);
 }
 
-export async function showRecordCommand(words: readonly string[]): Promise<number> {
-  const options = recordOptions(words);
+export async function showRecordCommand(args: readonly string[]): Promise<number> {
+  const options = recordOptions(args);
   requireWritable(options.output);
   const { archive, settings } = await archiveAndSettings(options);
-  const path = transcriptIn(archive);
+  const path = transcriptPathIn(archive);
   const transcript = transcriptLines(path);
   if (transcript === undefined && options.archive !== undefined && !options.journals)
     throw new Refusal("usage", `there is no record ${path}: check the folder that --archive names`);
@@ -99,7 +99,7 @@ export async function showRecordCommand(words: readonly string[]): Promise<numbe
       "usage",
       `ALTERED: none of the ${unread} lines of ${path} can be read; --journals reads the hosts' copies`,
     );
-  const sources = { lines: bothOf(others.lines, lines), runs: all, unread, archive, journals };
+  const sources = { lines: concatLines(others.lines, lines), runs: all, unread, archive, journals };
   const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
   if (options.html) {
     const newest = runs.findLast(({ begin }) => begin?.only === undefined) ?? all.at(-1);
@@ -109,15 +109,15 @@ export async function showRecordCommand(words: readonly string[]): Promise<numbe
     console.log(`there is no record yet: no run has changed anything (${path})`);
     return 0;
   }
-  const own = chosen === undefined ? [] : linesOfRuns(sources.lines, [chosen]);
-  const shown = chosen === undefined ? newestRuns(all, options) : linesOfRun(withDetails(chosen, own), options);
+  const runLines = chosen === undefined ? [] : linesOfRuns(sources.lines, [chosen]);
+  const shown = chosen === undefined ? newestRuns(all, options) : linesOfRun(withDetails(chosen, runLines), options);
   for (const line of shown) console.log(line);
-  const proof = proveRecord(chosen === undefined ? lines : chosen.fromJournals ? [] : own, journals);
-  for (const line of [...unreadInWords(unread), ...proof.lines]) console.log(line);
-  return proof.good ? 0 : 1;
+  const verification = verifyRecord(chosen === undefined ? lines : chosen.fromJournals ? [] : runLines, journals);
+  for (const line of [...describeUnreadLines(unread), ...verification.lines]) console.log(line);
+  return verification.good ? 0 : 1;
 }
 
-const bothOf = (first: Iterable<string>, second: Iterable<string>): Iterable<string> => ({
+const concatLines = (first: Iterable<string>, second: Iterable<string>): Iterable<string> => ({
   *[Symbol.iterator]() {
     yield* first;
     yield* second;
@@ -134,7 +134,7 @@ function writeRunPage(sources: RecordSources, run: RunSummary | undefined, outpu
 }
 
 function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string[] {
-  const newest = all ? runs : runs.slice(-mostRuns);
+  const newest = all ? runs : runs.slice(-maxRuns);
   const more = runs.length - newest.length;
   return [...(more === 0 ? [] : [`${more} earlier runs (--all shows them)`]), ...runTable(newest, isRunAlive)];
 }
@@ -152,8 +152,8 @@ function refuseUnknownRun(name: string): never {
 
 function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterable<string> {
   let lines = 0;
-  for (const line of runStory(run, isRunAlive(run), commands)) {
-    if ((lines += 1) > mostLines && !all) {
+  for (const line of formatRunDetails(run, isRunAlive(run), commands)) {
+    if ((lines += 1) > maxLines && !all) {
       yield `… (--all shows the rest)`;
       return;
     }

@@ -1,21 +1,21 @@
 /** Reads the audit record's lines from the hosts' journals, and verifies the local transcript against them. */
 import { addressesOf } from "../providers/formats/roles.ts";
-import { type Settings, declaredHosts, ownLogInOf } from "../providers/formats/settings.ts";
+import { type Settings, declaredHosts, hostLoginSettings } from "../providers/formats/settings.ts";
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
 import { queryHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { checkSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { type RecordedRun, type RunSummary, parseRecordLines, readRecord } from "../providers/remote/record/read.ts";
+import { type RecordedRun, type RunSummary, parseRecordLines, parseRecord } from "../providers/remote/record/read.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 
 /** Only this many of the newest bytes are read from each journal. */
-const mostOfJournal = 4 * 2 ** 20;
+const maxJournalBytes = 4 * 2 ** 20;
 
 /** The number of hosts that are queried concurrently. */
-const atOnce = 20;
+const concurrency = 20;
 
-const mostDifferences = 10;
+const maxDifferences = 10;
 
 export interface JournalLines {
   /** The journal lines of each host. */
@@ -31,10 +31,10 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
   const silent: Record<string, string> = {};
   const hosts = Object.entries(addressesOf(declaredHosts(settings)));
   try {
-    await runConcurrently(hosts, atOnce, async ([name, address]) => {
-      const host = connections.host({ name, address, logIn: ownLogInOf(settings, name) });
-      const options = { what: "reading its journal", deadline: 120, limit: 2 * mostOfJournal };
-      const answer = await queryHost(host, readJournalScript(run, mostOfJournal), options, (stdout) =>
+    await runConcurrently(hosts, concurrency, async ([name, address]) => {
+      const host = connections.host({ name, address, logIn: hostLoginSettings(settings, name) });
+      const options = { what: "reading its journal", deadline: 120, limit: 2 * maxJournalBytes };
+      const answer = await queryHost(host, readJournalScript(run, maxJournalBytes), options, (stdout) =>
         stdout.split("\n").filter(Boolean),
       );
       if ("unreachable" in answer) silent[name] = answer.unreachable;
@@ -49,16 +49,16 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
 /** Returns the lines of these runs, including truncated lines that contain the id of one of them. */
 export function linesOfRuns(lines: Iterable<string>, runs: readonly RunSummary[]): string[] {
   const [ids, datedIds] = [new Set(runs.map(({ run }) => run)), new Set(runs.map(({ dated }) => dated))];
-  const own: string[] = [];
+  const matching: string[] = [];
   for (const line of parseRecordLines(lines))
     if ("dated" in line ? datedIds.has(line.dated) : ids.has(/"run":"([^"]*)"/.exec(line.text)?.[1] ?? ""))
-      own.push(line.text);
-  return own;
+      matching.push(line.text);
+  return matching;
 }
 
 /** Expands a run's summary with all its steps and commands. */
 export const withDetails = (summary: RunSummary, lines: readonly string[]): RecordedRun => ({
-  ...(readRecord(linesOfRuns(lines, [summary])).runs[0] as RecordedRun),
+  ...(parseRecord(linesOfRuns(lines, [summary])).runs[0] as RecordedRun),
   ...summary,
 });
 
@@ -67,16 +67,16 @@ export function runsOnlyInJournals(
   known: readonly RunSummary[],
   journals: JournalLines,
 ): { runs: RecordedRun[]; lines: string[] } {
-  const there = new Set(known.map(({ run }) => run));
+  const knownIds = new Set(known.map(({ run }) => run));
   const all = [...new Set(Object.values(journals.lines).flat())].sort();
-  const runs = readRecord(all).runs.flatMap((run) =>
-    there.has(run.run) ? [] : [{ ...run, fromJournals: true as const }],
+  const runs = parseRecord(all).runs.flatMap((run) =>
+    knownIds.has(run.run) ? [] : [{ ...run, fromJournals: true as const }],
   );
   return { runs, lines: linesOfRuns(all, runs) };
 }
 
 /** The result of checking the record for tampering. `good` is true if no sign of it was found. */
-export interface RecordProof {
+export interface RecordVerification {
   readonly good: boolean;
   /** Whether all runs have seals (a hash chain over their lines). Runs of version 0.1.0 have none. */
   readonly sealed: boolean;
@@ -84,7 +84,7 @@ export interface RecordProof {
 }
 
 /** Checks the seals of the transcript's `lines`, and compares the lines with the journals if those were queried. */
-export function proveRecord(lines: Iterable<string>, journals?: JournalLines): RecordProof {
+export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): RecordVerification {
   const { broken, unsealed, sealed } = checkSeals(lines);
   const { same, others } =
     journals === undefined ? { same: 0, others: [] } : compareWithJournals(lines, journals.lines);
@@ -97,29 +97,29 @@ export function proveRecord(lines: Iterable<string>, journals?: JournalLines): R
         "DIFFERENT: the journals of the hosts have what the record does not have, or has otherwise",
         others,
       ),
-      ...(unsealed.length === 0 ? [] : [unsealedInWords(unsealed)]),
-      ...(journals === undefined ? [] : [sameInWords(same, journals)]),
+      ...(unsealed.length === 0 ? [] : [describeUnsealed(unsealed)]),
+      ...(journals === undefined ? [] : [describeMatches(same, journals)]),
       ...Object.entries(journals?.silent ?? {}).map(
-        ([host, why]) => `the journal of ${host} could not be read: ${escapeControls(why.split("\n")[0] ?? "")}`,
+        ([host, reason]) => `the journal of ${host} could not be read: ${escapeControls(reason.split("\n")[0] ?? "")}`,
       ),
     ],
   };
 }
 
-const unsealedInWords = (runs: readonly string[]): string =>
+const describeUnsealed = (runs: readonly string[]): string =>
   `${truncatedList(runs, 3)} ${runs.length === 1 ? "has" : "have"} no seals, like all runs before 0.2.0: changes cannot be detected`;
 
-export const unreadInWords = (unread: number): string[] =>
+export const describeUnreadLines = (unread: number): string[] =>
   unread === 0 ? [] : [`${unread} lines are cut short, or not ours`];
 
-function sameInWords(same: number, { lines }: JournalLines): string {
-  const some = Object.values(lines).filter((journal) => journal.length > 0).length;
-  if (some === 0) return "no journal of a host has lines of it any more";
-  const hosts = `the journals of ${some === 1 ? "1 host" : `${some} hosts`}`;
+function describeMatches(same: number, { lines }: JournalLines): string {
+  const hostCount = Object.values(lines).filter((journal) => journal.length > 0).length;
+  if (hostCount === 0) return "no journal of a host has lines of it any more";
+  const hosts = `the journals of ${hostCount === 1 ? "1 host" : `${hostCount} hosts`}`;
   return same === 0 ? `${hosts} alone have these lines` : `${same} lines in ${hosts} are the same in the record`;
 }
 
 function limitedList(head: string, all: readonly string[]): string[] {
-  const more = all.length > mostDifferences ? [`  and ${all.length - mostDifferences} more`] : [];
-  return all.length === 0 ? [] : [`${head}:`, ...all.slice(0, mostDifferences).map((item) => `  ${item}`), ...more];
+  const more = all.length > maxDifferences ? [`  and ${all.length - maxDifferences} more`] : [];
+  return all.length === 0 ? [] : [`${head}:`, ...all.slice(0, maxDifferences).map((item) => `  ${item}`), ...more];
 }

@@ -14,13 +14,13 @@ import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
-import { askPulumi } from "../tools/engine.ts";
+import { queryPulumi } from "../tools/engine.ts";
 import { withProgress } from "../tools/say.ts";
 import {
-  type DocumentForm,
-  chosenForm,
-  documentIn,
-  formOptions,
+  type DocumentFormat,
+  chosenFormat,
+  renderDocument,
+  formatOptions,
   pathOption,
   printOrWrite,
   requireWritable,
@@ -34,38 +34,38 @@ import { type StackOptions, openStack } from "./stack-settings.ts";
 interface ReportOptions extends StackOptions {
   /** The hosts to report on. Empty means all retired hosts. */
   readonly hosts: readonly string[];
-  readonly form: DocumentForm;
+  readonly form: DocumentFormat;
   readonly output: string | undefined;
 }
 
-export const reportOptions = (words: readonly string[]): ReportOptions =>
+export const reportOptions = (args: readonly string[]): ReportOptions =>
   withUsage("report", () => {
-    const options = { ...formOptions, ...stackOptions };
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+    const options = { ...formatOptions, ...stackOptions };
+    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
     return {
       hosts: positionals,
-      form: chosenForm(values),
+      form: chosenFormat(values),
       output: pathOption(values.output),
       ...stackOptionsOf(values),
     };
   });
 
-export async function reportCommand(words: readonly string[]): Promise<number> {
-  const options = reportOptions(words);
+export async function reportCommand(args: readonly string[]): Promise<number> {
+  const options = reportOptions(args);
   requireWritable(options.output);
   const settings = await openStack(options);
   const stored = retirementsInState(await exportState(process.env["PULUMI_STACK"] ?? ""));
   const session = new Session(retirementChain, settings, sshDriver);
   const check = () => checkRetiredHosts(session, stored, options.hosts).finally(() => session.close());
   const report = await (options.quiet ? check() : withProgress("checking the retired hosts", check));
-  printOrWrite(documentIn(options.form, report, { text: reportText, html: reportHtml }), options.output);
+  printOrWrite(renderDocument(options.form, report, { text: reportText, html: reportHtml }), options.output);
   return report.done ? 0 : 1;
 }
 
 async function exportState(stack: string): Promise<string> {
   // Without a name, pulumi would export the selected stack.
   if (stack === "") throw new Refusal("usage", "the retired hosts are listed in the stack's state: add --stack");
-  return askPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
+  return queryPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
     throw new Refusal("usage", `could not read the state of the stack ${stack}: ${messageOf(error)}`);
   });
 }
@@ -95,13 +95,13 @@ export async function checkRetiredHosts(
   wanted: readonly string[],
 ): Promise<FollowUpReport> {
   const retired = Object.keys(retiringOperations(stored.ledger));
-  const isMeant = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
-  const unknown = wanted.find((word) => !retired.some((name) => isMeant(word, name)));
+  const matches = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
+  const unknown = wanted.find((word) => !retired.some((name) => matches(word, name)));
   if (unknown !== undefined) {
     const known = retired.length === 0 ? "It has none." : `It has ${truncatedList(retired, 10)}.`;
     throw new Refusal("usage", `${escapeControls(unknown)} is not a retired host of this stack. ${known}`);
   }
-  const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => isMeant(word, name)));
+  const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => matches(word, name)));
   const facts = await collectFollowUp(session, stored, names);
   // The ledger drops a retired node when `retireNodes` is turned off.
   const declared = declaredHosts(session.settings);

@@ -2,18 +2,18 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { type VerifiedBackup, lookAtFiles, putBackFiles, readBackup } from "../providers/backup/restore/apply.ts";
+import { type VerifiedBackup, probeFiles, restoreFiles, readBackup } from "../providers/backup/restore/apply.ts";
 import {
   type FileDifference,
   chooseEntries,
   compareFiles,
-  differenceLine,
+  formatFileDiff,
   restoreFileNames,
 } from "../providers/backup/restore/compare.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
-import { backupPlace } from "../providers/formats/backup-names.ts";
-import { type Settings, ownLogInOf } from "../providers/formats/settings.ts";
+import { backupLocation } from "../providers/formats/backup-names.ts";
+import { type Settings, hostLoginSettings } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
@@ -23,7 +23,7 @@ import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/say.ts";
 import {
-  askToConfirm,
+  promptToConfirm,
   flagOption,
   pathOption,
   stackOptions,
@@ -45,7 +45,7 @@ interface RestoreOptions extends StackOptions {
   readonly sha256: string | undefined;
 }
 
-export const restoreOptions = (words: readonly string[]): RestoreOptions =>
+export const restoreOptions = (args: readonly string[]): RestoreOptions =>
   withUsage("restore", () => {
     const options = {
       ...{ host: textOption, from: textOption, address: textOption, sha256: textOption, ...stackOptions },
@@ -53,7 +53,7 @@ export const restoreOptions = (words: readonly string[]): RestoreOptions =>
       files: { type: "string", multiple: true, default: [] as string[] },
     } as const;
     // In `--files a b c`, the positional arguments belong to `--files`.
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
     if (positionals.length > 0 && values.files.length === 0) throw new Error(`what is ${positionals[0] ?? ""}?`);
     const { host, address, sha256 } = values;
     const from = pathOption(values.from);
@@ -64,8 +64,8 @@ export const restoreOptions = (words: readonly string[]): RestoreOptions =>
     return { ...named, ...flags, otherMachine: values["other-machine"], files: [...values.files, ...positionals] };
   });
 
-export async function restoreCommand(words: readonly string[]): Promise<number> {
-  const options = restoreOptions(words);
+export async function restoreCommand(args: readonly string[]): Promise<number> {
+  const options = restoreOptions(args);
   const settings = await openStack(options);
   const address = options.address ?? (settings.masters[options.host] ?? settings.etcd.hosts[options.host])?.address;
   if (address === undefined)
@@ -75,7 +75,7 @@ export async function restoreCommand(words: readonly string[]): Promise<number> 
     );
   const connections = new Connections(settings.ssh);
   try {
-    const host = connections.host({ name: options.host, address, logIn: ownLogInOf(settings, options.host) });
+    const host = connections.host({ name: options.host, address, logIn: hostLoginSettings(settings, options.host) });
     return await restoreOnHost(connections, host, settings, options);
   } finally {
     await connections.tellJournals();
@@ -96,15 +96,15 @@ async function restoreOnHost(
   );
   const choice = chooseEntries(backup.entries, options);
   const run = newRunId();
-  const { machineId, seen } = await lookAtFiles(host, choice.chosen);
+  const { machineId, seen } = await probeFiles(host, choice.chosen);
   requireSameMachine(host, backup, machineId, options.otherMachine);
   const differences = compareFiles(choice.chosen, seen);
   showDifferences(backup, host, differences, choice.leftOut);
   const changes = differences.filter(({ state }) => state !== "same");
   if (options.list) return 0;
-  const asks = changes.length > 0 && !options.yes && process.stdin.isTTY;
-  if (asks && !(await askToConfirm(`Put these ${changes.length} back on ${host.name}?`))) return 1;
-  const { folder } = backupPlace("master", host.name, { directory, run, date: run.slice(0, 8) });
+  const needsPrompt = changes.length > 0 && !options.yes && process.stdin.isTTY;
+  if (needsPrompt && !(await promptToConfirm(`Put these ${changes.length} back on ${host.name}?`))) return 1;
+  const { folder } = backupLocation("master", host.name, { directory, run, date: run.slice(0, 8) });
   const record = new RunRecord(resolve(expandHome(settings.backup.archive)), run);
   record.prepare();
   const lock = await lockAll([host], run);
@@ -114,7 +114,7 @@ async function restoreOnHost(
     const title = `put ${changes.length} files and folders back from ${options.from}`;
     await withProgress(`putting ${changes.length} files and folders back on ${host.name}`, () =>
       record.step({ resource: "restore", number: 1, of: 1 }, { do: "restore", host: host.name, title }, () =>
-        putBackFiles(host, { backup, opening, differences, folder, run }),
+        restoreFiles(host, { backup, opening, differences, folder, run }),
       ),
     );
     record.ended("restore");
@@ -156,7 +156,7 @@ function showDifferences(
       : `, taken ${escapeControls(backup.takenAt)} on ${escapeControls(backup.host ?? "")}`;
   console.log(`${backup.archive}${taken}; on ${host.name}:`);
   const changes = differences.filter(({ state }) => state !== "same");
-  for (const change of changes) console.log(`  ${differenceLine(change)}`);
+  for (const change of changes) console.log(`  ${formatFileDiff(change)}`);
   for (const line of leftOut) console.log(`  left out ${line}`);
   if (backup.volumeEntries > 0) console.log(`  left out ${backup.volumeEntries} entries of pods' volumes`);
   console.log(`  ${differences.length - changes.length} are the same already`);

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
 import { mapValues } from "../providers/formats/collections.ts";
-import { refuseUnreadKeys } from "../providers/formats/settings.ts";
+import { refuseUnknownKeys } from "../providers/formats/settings.ts";
 import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
 import { projectFileIn } from "./project.ts";
@@ -99,6 +99,6 @@ export function readStackConfig(
   const all = Object.fromEntries(
     [...Object.entries(defaults), ...Object.entries(config)].map(([key, value]) => [fullKey(key), value]),
   );
-  withRefusalContext(file, () => refuseUnreadKeys(Object.keys(all)));
+  withRefusalContext(file, () => refuseUnknownKeys(Object.keys(all)));
   return all;
 }

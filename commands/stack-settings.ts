@@ -3,13 +3,13 @@ import { filterKeys, mapValues } from "../providers/formats/collections.ts";
 import {
   type Settings,
   checkSettings,
-  configuredValue,
+  parseConfigValue,
   settingKeys,
-  settingsFrom,
+  readSettings,
 } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
-import { askPulumi } from "../tools/engine.ts";
+import { queryPulumi } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, chooseStack, readProject, readStackConfig } from "./stack-file.ts";
 import { isYamlMapping } from "./yaml-file.ts";
@@ -33,7 +33,7 @@ export function settingsFromConfig(
     settingKeys.map((key) => {
       const value = config[`openshift-masters:${key}`];
       // Pulumi quotes scalars when it writes the file, so strings have to be parsed.
-      return [key, typeof value === "string" ? configuredValue(value) : value];
+      return [key, typeof value === "string" ? parseConfigValue(value) : value];
     }),
   );
   const loadBalancers = withoutEnvironments(raw["loadBalancers"]);
@@ -76,11 +76,12 @@ export async function openStack(options: StackOptions, environment = process.env
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
   if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
-  const refusal = (why: string): Refusal => new Refusal("settings", `${file} has no openshift-masters:masters, ${why}`);
+  const refusal = (reason: string): Refusal =>
+    new Refusal("settings", `${file} has no openshift-masters:masters, ${reason}`);
   // Without a name, pulumi would export the selected stack.
   if (name === "") throw refusal("and no stack is named whose state has them: add --stack");
-  const words = ["stack", "export", "--show-secrets", "--stack", name];
-  const state = await askPulumi(words).catch((error: unknown) => {
+  const args = ["stack", "export", "--show-secrets", "--stack", name];
+  const state = await queryPulumi(args).catch((error: unknown) => {
     throw refusal(`and its state cannot be read: ${messageOf(error)}`);
   });
   const settings = settingsInState(state);
@@ -95,7 +96,7 @@ export function settingsInState(text: string): Settings | undefined {
   };
   const given = deployment?.resources?.find(({ urn }) => urn.endsWith("$pulumi:providers:pulumi-nodejs::settings"));
   if (given === undefined) return undefined;
-  return settingsFrom((key) => {
+  return readSettings((key) => {
     const value = given.inputs?.[`openshift-masters:${key}`];
     if (typeof value === "string") return value;
     // A decrypted secret holds its value as a JSON string.

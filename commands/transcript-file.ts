@@ -4,12 +4,12 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
 /** This program never writes a longer line. If there is one, it is returned in pieces of this size. */
-const longestRecordLine = 2 ** 20;
+const maxLineBytes = 2 ** 20;
 
-const unreadableRecord = (path: string, why: string): Refusal =>
+const unreadableRecord = (path: string, reason: string): Refusal =>
   new Refusal(
     "usage",
-    `cannot read the record ${path} (${why}): check that file, or name another folder with --archive`,
+    `cannot read the record ${path} (${reason}): check that file, or name another folder with --archive`,
   );
 
 /**
@@ -32,7 +32,7 @@ export function transcriptLines(path: string): Iterable<string> | undefined {
 
 function* readLines(path: string, size: number): Generator<string> {
   const file = openSync(path, "r");
-  const buffer = Buffer.allocUnsafe(longestRecordLine);
+  const buffer = Buffer.allocUnsafe(maxLineBytes);
   try {
     for (let position = 0; position < size;) {
       const chunk = buffer.subarray(0, readSync(file, buffer, 0, Math.min(buffer.length, size - position), position));

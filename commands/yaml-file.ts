@@ -5,7 +5,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
 /** For comparison, a stack with a thousand nodes takes 100 KiB. */
-const largestConfiguration = 4 * 2 ** 20;
+const maxConfigBytes = 4 * 2 ** 20;
 
 export const isYamlMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
@@ -33,17 +33,17 @@ export function readYamlMapping(file: string): Record<string, unknown> {
 
 /** Like pulumi, it accepts UTF-16 with a byte order mark, and a carriage return alone as a line break. */
 function readText(file: string): string {
-  let why = `it is not a file of at most ${largestConfiguration / 2 ** 20} MiB`;
+  let reason = `it is not a file of at most ${maxConfigBytes / 2 ** 20} MiB`;
   try {
     const stats = statSync(file);
     // A pipe is accepted, for `--config-file <(…)`.
-    if ((stats.isFile() || stats.isFIFO()) && stats.size <= largestConfiguration) {
+    if ((stats.isFile() || stats.isFIFO()) && stats.size <= maxConfigBytes) {
       const bytes = readFileSync(file);
       const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
       return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
     }
   } catch (error) {
-    why = errorCode(error);
+    reason = errorCode(error);
   }
-  throw new Refusal("settings", `cannot read the configuration ${file} (${why}): check its name and permissions`);
+  throw new Refusal("settings", `cannot read the configuration ${file} (${reason}): check its name and permissions`);
 }

@@ -19,8 +19,8 @@ export abstract class ChainResource extends pulumi.CustomResource {
     const type = `pulumi-nodejs:dynamic/openshift:${kind.type}`;
     // The provider needs the URN to show progress in this resource's row. It is passed as a promise, because an output
     // of the parent would make the resource wait for itself.
-    const urn = new Promise<string>((known) => {
-      pulumi.createUrn(name, type, options.parent).apply(known);
+    const urn = new Promise<string>((resolve) => {
+      pulumi.createUrn(name, type, options.parent).apply(resolve);
     });
     const engine = { __urn: urn, __preview: pulumi.runtime.isDryRun(), __provider: shim(kind.type) };
     const outputs = Object.fromEntries([...(kind.outputs ?? []), "record"].map((key) => [key, undefined]));

@@ -1,7 +1,7 @@
 /** Declares the resources of a stack, with the dependencies that the chain defines. */
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import { waitingOrder } from "../providers/engine/lifecycle/declared-resources.ts";
+import { resourceDependencies } from "../providers/engine/lifecycle/declared-resources.ts";
 import { resourceLabel } from "../providers/engine/model/inputs.ts";
 import { withPort } from "../providers/formats/addresses.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
@@ -57,7 +57,7 @@ export class ControlPlane extends pulumi.ComponentResource {
     const { settings, read } = stackSettings(given);
     super("openshift:cluster:ControlPlane", name, {}, options);
     const providers: pulumi.ProviderResource[] = [];
-    const next = (
+    const addProvider = (
       make: (options: pulumi.CustomResourceOptions) => pulumi.ProviderResource,
     ): pulumi.ProviderResource => {
       const created = make({ parent: this, dependsOn: providers.slice(-1) });
@@ -65,46 +65,50 @@ export class ControlPlane extends pulumi.ComponentResource {
       return created;
     };
     // Pulumi looks for the plugin when this provider is registered, so it is declared first, and only if needed.
-    const isCommand = Object.values(settings.loadBalancers).some(({ kind }) => kind === "command");
-    const commands = isCommand ? { provider: next((options) => new Provider("command", {}, options)) } : {};
+    const hasCommandPool = Object.values(settings.loadBalancers).some(({ kind }) => kind === "command");
+    const commands = hasCommandPool ? { provider: addProvider((options) => new Provider("command", {}, options)) } : {};
     const provider =
       Object.keys(given).length === 0
         ? {}
-        : { provider: next((options) => new SettingsProvider("settings", read, options)) };
+        : { provider: addProvider((options) => new SettingsProvider("settings", read, options)) };
 
-    const order = waitingOrder(retirementChain, settings);
-    const made = new Map<string, pulumi.Resource>();
-    const inTurn = <R extends pulumi.Resource>(
+    const order = resourceDependencies(retirementChain, settings);
+    const byLabel = new Map<string, pulumi.Resource>();
+    const createInOrder = <R extends pulumi.Resource>(
       label: string,
       make: (options: pulumi.CustomResourceOptions) => R,
     ): R => {
-      const earlier = (order.get(label) ?? []).flatMap((other) => made.get(other) ?? []);
+      const earlier = (order.get(label) ?? []).flatMap((other) => byLabel.get(other) ?? []);
       const created = make({ parent: this, dependsOn: earlier.length > 0 ? earlier : providers.slice(-1) });
-      made.set(label, created);
+      byLabel.set(label, created);
       return created;
     };
     const chain: ChainResource[] = [];
-    const link = <R extends ChainResource>(label: string, make: (options: pulumi.CustomResourceOptions) => R): R => {
-      const created = inTurn(label, (options) => make({ ...options, ...provider }));
+    const addToChain = <R extends ChainResource>(
+      label: string,
+      make: (options: pulumi.CustomResourceOptions) => R,
+    ): R => {
+      const created = createInOrder(label, (options) => make({ ...options, ...provider }));
       chain.push(created);
       return created;
     };
     const resource = <R extends ChainResource>(label: ChainType, Class: ChainClass<R>): R =>
-      link(label, (options) => new Class(settings, options));
+      addToChain(label, (options) => new Class(settings, options));
 
     const preflight = resource("Preflight", Preflight);
     const backup = resource("MasterBackup", MasterBackup);
     const snapshot = resource("EtcdSnapshot", EtcdSnapshot);
-    const authority = resource("CertificateAuthority", CertificateAuthority);
+    const ca = resource("CertificateAuthority", CertificateAuthority);
     resource("Controllers", Controllers);
     const pools = Object.entries(settings.loadBalancers).map(([balancer, entry]) => {
       const label = resourceLabel(loadBalancerPool, { loadBalancer: balancer });
       if (entry.kind === "haproxy")
-        return [balancer, link(label, (options) => new LoadBalancerPool(balancer, settings, options)).pools];
+        return [balancer, addToChain(label, (options) => new LoadBalancerPool(balancer, settings, options)).pools];
       const servers = withPort(addressesOf(settings.masters), entry.apiPort);
       return [
         balancer,
-        inTurn(label, (options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands })).pools,
+        createInOrder(label, (options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands }))
+          .pools,
       ];
     });
     resource("NodeDrain", NodeDrain);
@@ -122,13 +126,17 @@ export class ControlPlane extends pulumi.ComponentResource {
     this.masters = preflight.masters.apply((declared) => Object.keys(declared ?? {}).sort());
     this.backups = backup.backups;
     this.snapshot = snapshot.snapshot;
-    this.certificateAuthorities = afterwards.apply((now) =>
-      now?.certificateAuthorities ? pulumi.output(now.certificateAuthorities) : authority.certificateAuthorities,
+    this.certificateAuthorities = afterwards.apply((returned) =>
+      returned?.certificateAuthorities ? pulumi.output(returned.certificateAuthorities) : ca.certificateAuthorities,
     );
     const earlier = pulumi.all(Object.fromEntries(pools) as Record<string, LoadBalancerPool["pools"]>);
-    this.loadBalancers = pulumi.all([earlier, afterwards]).apply(([before, now]) => ({ ...before, ...now?.pools }));
-    this.etcd = afterwards.apply((now) => (now?.etcd ? pulumi.output(now.etcd) : membership.etcd));
-    this.endpoints = afterwards.apply((now) => (now?.endpoints ? pulumi.output(now.endpoints) : service.endpoints));
+    this.loadBalancers = pulumi
+      .all([earlier, afterwards])
+      .apply(([before, returned]) => ({ ...before, ...returned?.pools }));
+    this.etcd = afterwards.apply((returned) => (returned?.etcd ? pulumi.output(returned.etcd) : membership.etcd));
+    this.endpoints = afterwards.apply((returned) =>
+      returned?.endpoints ? pulumi.output(returned.endpoints) : service.endpoints,
+    );
     this.inventory = inventory.inventory;
     this.report = report.report;
     // Load balancers of the kind `command` are not included, because their effect cannot be read back.

@@ -1,12 +1,12 @@
 /** The settings that a Pulumi program may pass in code, instead of using the stack's configuration. */
 import * as pulumi from "@pulumi/pulumi";
-import { type GivenSettings, settingKeys } from "../providers/formats/settings.ts";
+import { type SettingsInput, settingKeys } from "../providers/formats/settings.ts";
 
 /**
  * The keys of docs/configure.md, with the same names and defaults. A key that is set here overrides the stack's
  * `openshift-masters:<key>`. Keep secrets in the stack's configuration, because a program is stored in a repository.
  */
-export type ControlPlaneSettings = { readonly [Key in keyof GivenSettings]?: GivenSettings[Key] };
+export type ControlPlaneSettings = { readonly [Key in keyof SettingsInput]?: SettingsInput[Key] };
 
 /** Passes the settings to the providers, which otherwise see only the stack's configuration. */
 export class SettingsProvider extends pulumi.ProviderResource {
@@ -23,7 +23,7 @@ export class SettingsProvider extends pulumi.ProviderResource {
 }
 
 /** Returns a function that reads a key from the program's settings, or else from the stack's configuration. */
-export function readerOf(
+export function settingsReader(
   given: ControlPlaneSettings,
   stack: (key: string) => string | undefined,
 ): (key: string) => string | undefined {

@@ -8,7 +8,7 @@ import { sh } from "../providers/formats/text/quote.ts";
  */
 export const poolCommand = (name: string, { set, verify }: Pick<CommandSettings, "set" | "verify">): string =>
   [
-    endedWithUs,
+    watchdogFunctions,
     sh`run ${set} || { status=$?; echo ${`${name}: set failed, verify was not run; exit status`} "$status" >&2; exit "$status"; }`,
     sh`run ${verify} || { status=$?; echo ${`${name}: verify failed; exit status`} "$status" >&2; exit "$status"; }`,
   ].join("\n");
@@ -19,7 +19,7 @@ export const poolCommand = (name: string, { set, verify }: Pick<CommandSettings,
  * this shell, so a command is never unwatched. A process is stopped before its children are listed, because it could
  * start another child meanwhile. (In state `D`, it is waiting for a child that it has started.)
  */
-const endedWithUs = `
+const watchdogFunctions = `
 end() {
   kill -STOP "$1" && while ps -o stat= -p "$1" | grep -q '^[RS]'; do :; done
   set -- "$1" $(ps -A -o ppid= -o pid= | awk -v of="$1" '$1 == of { print $2 }')

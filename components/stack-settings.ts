@@ -2,18 +2,18 @@
 import * as pulumi from "@pulumi/pulumi";
 import {
   type Settings,
-  refuseUnreadKeys,
+  refuseUnknownKeys,
   settingKeys,
-  settingsFrom,
+  readSettings,
   unknownKeys,
 } from "../providers/formats/settings.ts";
-import { type ManualPlace, manualLine } from "../providers/formats/text/own-command.ts";
+import { type ManualLocation, manualLine } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
-import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";
+import { type ControlPlaneSettings, settingsReader } from "./given-settings.ts";
 
 /** Creates an error without a stack trace, because Pulumi would spend seconds and gigabytes inspecting one. */
-const refusal = (message: string, place: ManualPlace = { page: "docs/configure.md" }): Error =>
+const refusal = (message: string, place: ManualLocation = { page: "docs/configure.md" }): Error =>
   Object.assign(new pulumi.RunError(`${message}\n\n${manualLine(place)}`), { stack: "" });
 
 /**
@@ -24,13 +24,13 @@ export function stackSettings(given: ControlPlaneSettings): {
   settings: Settings;
   read: (key: string) => string | undefined;
 } {
-  checked(() => refuseUnreadKeys(Object.keys(pulumi.runtime.allConfig())));
+  withRunError(() => refuseUnknownKeys(Object.keys(pulumi.runtime.allConfig())));
   const unread = unknownKeys(Object.keys(given).map((key) => `openshift-masters:${key}`));
   if (unread.length > 0)
     throw refusal(`ControlPlane has no setting ${unread.join(", ")}; there are ${settingKeys.join(", ")}`);
   const config = new pulumi.Config("openshift-masters");
-  const read = readerOf(given, (key) => config.get(key));
-  const settings = checked(() => settingsFrom(read));
+  const read = settingsReader(given, (key) => config.get(key));
+  const settings = withRunError(() => readSettings(read));
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.hopeless === true)
     throw refusal(
@@ -42,7 +42,7 @@ export function stackSettings(given: ControlPlaneSettings): {
   return { settings, read };
 }
 
-function checked<T>(check: () => T): T {
+function withRunError<T>(check: () => T): T {
   try {
     return check();
   } catch (error) {

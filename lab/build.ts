@@ -10,11 +10,11 @@ import { condaTool } from "../tools/conda.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
 import {
   type SetupPart,
-  leastCost,
-  readyMadePart,
+  minSetupCost,
+  prebuiltPart,
   setupAnnouncement,
   setupParts,
-  withCommandToGoOn,
+  withResumeHint,
 } from "../tools/first-run.ts";
 import { cacheFolder, requireMachine } from "../tools/needs.ts";
 import { showProgress, withProgress } from "../tools/say.ts";
@@ -87,37 +87,37 @@ export async function buildLab(
   then: (etcd: EtcdVersion) => Promise<unknown> = () => Promise.resolve(),
 ): Promise<EtcdVersion> {
   requireMachine({ root: true, linux: true });
-  const ready = (part: SetupPart): SetupPart => (condaTool() === undefined ? part : readyMadePart(part));
-  const left = systemTasks.filter(({ isThere }) => !isThere());
+  const ready = (part: SetupPart): SetupPart => (condaTool() === undefined ? part : prebuiltPart(part));
+  const pendingTasks = systemTasks.filter(({ isThere }) => !isThere());
   const missing: SetupPart[] = [
-    ...(left.length > 0 ? [setupParts.system] : []),
+    ...(pendingTasks.length > 0 ? [setupParts.system] : []),
     ...(kubernetes() === undefined ? [ready(setupParts.kubernetes)] : []),
     ...(hasEngine() ? [] : [setupParts.engine]),
     ...(hasPrograms(etcd) ? [] : [etcd === "3.2" ? ready(setupParts.etcd) : setupParts.etcd]),
   ];
   if (missing.length > 0) showProgress(setupAnnouncement(missing));
   // This is the minimum. A part that has to be compiled checks for more disk space once its download has failed.
-  requireMachine({ diskGiB: leastCost(missing).GiB });
+  requireMachine({ diskGiB: minSetupCost(missing).GiB });
   let programs: Promise<EtcdVersion> | undefined;
-  const ofHosts = () => (programs ??= buildPrograms(etcd));
+  const hostPrograms = () => (programs ??= buildPrograms(etcd));
   const hosts = async () => {
-    await runTogether(() => makeInTurn(left), makeKubernetes, ofHosts);
-    await then(await ofHosts());
+    await runTogether(() => runTasksInOrder(pendingTasks), makeKubernetes, hostPrograms);
+    await then(await hostPrograms());
   };
   const cli = async () => {
     // Compiling the CLI uses every CPU, so build the hosts' programs first, because they are needed sooner.
-    await ofHosts();
+    await hostPrograms();
     await engine();
   };
   try {
     await runTogether(hosts, cli);
-    return await ofHosts();
+    return await hostPrograms();
   } catch (error) {
-    throw withCommandToGoOn(error);
+    throw withResumeHint(error);
   }
 }
 
-async function makeInTurn(tasks: readonly BuildTask[]): Promise<void> {
+async function runTasksInOrder(tasks: readonly BuildTask[]): Promise<void> {
   for (const [n, { text, make }] of tasks.entries())
     await withProgress(
       text,

@@ -54,11 +54,11 @@ export function openLabApi(method: Method, path: string, signal: AbortSignal, bo
 }
 
 /** @throws Failed if the API returns an error, or does not respond within 20 s */
-export async function askLabApi<T>(method: Method, path: string, body?: object): Promise<T> {
+export async function requestLabApi<T>(method: Method, path: string, body?: object): Promise<T> {
   try {
-    const answer = await openLabApi(method, path, AbortSignal.timeout(20_000), body);
-    const content = await text(answer);
-    if ((answer.statusCode ?? 0) >= 300) throw new Error(content);
+    const response = await openLabApi(method, path, AbortSignal.timeout(20_000), body);
+    const content = await text(response);
+    if ((response.statusCode ?? 0) >= 300) throw new Error(content);
     return JSON.parse(content) as T;
   } catch (error) {
     throw new Failed(`${method} ${path} failed: ${String(error)}`);
@@ -66,10 +66,10 @@ export async function askLabApi<T>(method: Method, path: string, body?: object):
 }
 
 export const listLabNodes = async (): Promise<LabNodeObject[]> =>
-  (await askLabApi<{ items: LabNodeObject[] }>("GET", "/api/v1/nodes")).items;
+  (await requestLabApi<{ items: LabNodeObject[] }>("GET", "/api/v1/nodes")).items;
 
 /** @param label a selector, such as `router=router` */
 export async function listLabPods(namespace: string, label: string): Promise<LabPodObject[]> {
   const path = `/api/v1/namespaces/${namespace}/pods?labelSelector=${encodeURIComponent(label)}`;
-  return (await askLabApi<{ items: LabPodObject[] }>("GET", path)).items;
+  return (await requestLabApi<{ items: LabPodObject[] }>("GET", path)).items;
 }

@@ -23,8 +23,8 @@ export function labHosts(masters: number, shape: readonly Shape[] = []): LabHost
   const chosen: Record<string, string> = {};
   for (const [n, last] of masterAddresses.slice(0, masters).entries()) chosen[`master-${n}`] = `192.168.55.${last}`;
   const members = etcdHostsFor(Object.keys(chosen), shape);
-  const apart = Object.entries(etcdOnlyHosts).filter(([name]) => members.includes(name));
-  return { ...otherHosts, ...chosen, ...Object.fromEntries(apart) };
+  const dedicated = Object.entries(etcdOnlyHosts).filter(([name]) => members.includes(name));
+  return { ...otherHosts, ...chosen, ...Object.fromEntries(dedicated) };
 }
 
 /** The nodes with a real kubelet, which `addNodes` starts. */

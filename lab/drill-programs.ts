@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { buildOutputs } from "./cluster.ts";
 import { isOldEtcd, oldEtcd } from "./etcd32.ts";
 import { kubernetesFolder } from "./kubernetes.ts";
-import { type Programs, broughtPrograms } from "./programs.ts";
+import { type Programs, suppliedPrograms } from "./programs.ts";
 
 export async function writeDrillPrograms(folder: string, programs: Programs): Promise<void> {
   mkdirSync(join(folder, "libexec"), { recursive: true });
@@ -13,7 +13,7 @@ export async function writeDrillPrograms(folder: string, programs: Programs): Pr
   link(buildOutputs.openshift, "3.11", join(folder, "libexec"));
   const etcd = isOldEtcd(programs.etcd) ? await oldEtcd(programs.etcd) : "/usr/bin";
   for (const name of ["openshift", "oc", "etcd", "etcdctl"] as const)
-    if (broughtPrograms(programs).includes(name)) link(programs.folder ?? "", name);
+    if (suppliedPrograms(programs).includes(name)) link(programs.folder ?? "", name);
     else if (name.startsWith("etcd")) link(etcd, name);
     else {
       const script = readFileSync(join(import.meta.dirname, "files", name), "utf8");

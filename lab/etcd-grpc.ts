@@ -4,15 +4,15 @@ import { type ClientHttp2Session, connect } from "node:http2";
 import { join } from "node:path";
 import { buildOutputs } from "./cluster.ts";
 
-const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
+const pkiFile = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
 
 /** Connects to the member at this address, with the client certificate of master-0's API server. */
 export function connectToEtcd(address: string): ClientHttp2Session {
   const subject = "master-0/master.etcd-client";
   const session = connect(`https://${address}:2379`, {
-    ca: file("etcd-ca/ca.crt"),
-    cert: file(`${subject}.crt`),
-    key: file(`${subject}.key`),
+    ca: pkiFile("etcd-ca/ca.crt"),
+    cert: pkiFile(`${subject}.crt`),
+    key: pkiFile(`${subject}.key`),
   });
   // Each call reports its own failure.
   session.on("error", () => undefined);
@@ -21,7 +21,7 @@ export function connectToEtcd(address: string): ClientHttp2Session {
 
 /** Resolves when etcd acknowledges the write. Rejects if the write fails or is not acknowledged within 5 s. */
 export const putKey = async (session: ClientHttp2Session, key: string, value: string): Promise<void> => {
-  await callEtcd(session, "KV/Put", [...field(1, Buffer.from(key)), ...field(2, Buffer.from(value))]);
+  await callEtcd(session, "KV/Put", [...bytesField(1, Buffer.from(key)), ...bytesField(2, Buffer.from(value))]);
 };
 
 /** Returns at most `limit` keys with their values, from `from` (inclusive) to `end` (exclusive). */
@@ -31,15 +31,19 @@ export async function readKeys(
   end: string,
   limit: number,
 ): Promise<[key: string, value: string][]> {
-  const asked = [...field(1, Buffer.from(from)), ...field(2, Buffer.from(end)), ...numbered(3, BigInt(limit))];
-  return fieldsOf(await callEtcd(session, "KV/Range", asked))
+  const request = [
+    ...bytesField(1, Buffer.from(from)),
+    ...bytesField(2, Buffer.from(end)),
+    ...varintField(3, BigInt(limit)),
+  ];
+  return parseFields(await callEtcd(session, "KV/Range", request))
     .filter(({ number }) => number === 2)
     .map(({ bytes }) => {
-      const of = (wanted: number) =>
-        fieldsOf(bytes)
+      const textOf = (wanted: number) =>
+        parseFields(bytes)
           .find(({ number }) => number === wanted)
           ?.bytes.toString() ?? "";
-      return [of(1), of(5)];
+      return [textOf(1), textOf(5)];
     });
 }
 
@@ -50,8 +54,12 @@ export const setSpaceAlarm = async (
   member: bigint,
 ): Promise<void> => {
   const noSpace = 1n;
-  const asked = [...numbered(1, action === "activate" ? 1n : 2n), ...numbered(2, member), ...numbered(3, noSpace)];
-  await callEtcd(session, "Maintenance/Alarm", asked);
+  const request = [
+    ...varintField(1, action === "activate" ? 1n : 2n),
+    ...varintField(2, member),
+    ...varintField(3, noSpace),
+  ];
+  await callEtcd(session, "Maintenance/Alarm", request);
 };
 
 function callEtcd(session: ClientHttp2Session, method: string, message: readonly Buffer[]): Promise<Buffer> {
@@ -91,15 +99,15 @@ function varint(value: bigint): Buffer {
   }
 }
 
-const numbered = (number: number, value: bigint): Buffer[] => [Buffer.from([number << 3]), varint(value)];
-const field = (number: number, bytes: Buffer): Buffer[] => [
+const varintField = (number: number, value: bigint): Buffer[] => [Buffer.from([number << 3]), varint(value)];
+const bytesField = (number: number, bytes: Buffer): Buffer[] => [
   Buffer.from([(number << 3) | 2]),
   varint(BigInt(bytes.length)),
   bytes,
 ];
 
 /** Parses a protobuf message. Length-delimited fields keep their bytes, and the values of varints are skipped. */
-function fieldsOf(message: Buffer): { number: number; bytes: Buffer }[] {
+function parseFields(message: Buffer): { number: number; bytes: Buffer }[] {
   const fields: { number: number; bytes: Buffer }[] = [];
   let at = 0;
   const number = (): number => {

@@ -26,7 +26,7 @@ export type OldEtcd = keyof typeof modules | typeof condaEtcd.version;
 export const isOldEtcd = (version: string): version is OldEtcd => version in modules || version === condaEtcd.version;
 
 /** Returns the origin of this etcd version, as `lab status` shows it. */
-export const etcdFrom = (version: string): string =>
+export const etcdOrigin = (version: string): string =>
   version === condaEtcd.version ? "conda-forge" : isOldEtcd(version) ? "built here" : "Debian";
 
 const folderOf = (version: OldEtcd): string => join(cacheFolder(), `etcd-${version}`);
@@ -39,7 +39,7 @@ export async function oldEtcd(
   names: readonly (keyof typeof etcdPackages)[] = ["etcd", "etcdctl"],
 ): Promise<string> {
   if (version === condaEtcd.version) {
-    if (!hasOldEtcd(version)) await installFromConda([condaEtcd], folderOf(version), toolFor(version));
+    if (!hasOldEtcd(version)) await installFromConda([condaEtcd], folderOf(version), requireCondaTool(version));
     return folderOf(version);
   }
   return goBuild({
@@ -51,7 +51,7 @@ export async function oldEtcd(
   });
 }
 
-function toolFor(version: string): string {
+function requireCondaTool(version: string): string {
   const tool = condaTool();
   if (tool === undefined)
     throw new MissingRequirement(
@@ -61,11 +61,11 @@ function toolFor(version: string): string {
 }
 
 /** Picks the etcd 3.2 that is available soonest: 3.2.32, unless the prebuilt 3.2.21 avoids a build. */
-export async function makeSoonestEtcd32(): Promise<OldEtcd> {
+export async function installAnyEtcd32(): Promise<OldEtcd> {
   if (hasOldEtcd("3.2.32") || (condaTool() === undefined && !hasOldEtcd(condaEtcd.version))) return "3.2.32";
-  const made = (version: OldEtcd) => async () => {
+  const installer = (version: OldEtcd) => async () => {
     await oldEtcd(version);
     return version;
   };
-  return firstThatWorks("etcd 3.2", [made(condaEtcd.version), made("3.2.32")]);
+  return firstThatWorks("etcd 3.2", [installer(condaEtcd.version), installer("3.2.32")]);
 }

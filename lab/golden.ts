@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/command.ts";
 import { withProgress } from "../tools/say.ts";
 import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
-import { askKubectl, waitHealthy } from "./health.ts";
+import { labKubectl, waitHealthy } from "./health.ts";
 import { containerName, podman, removeHosts, saveEtcd, startHosts, writeTrees } from "./hosts.ts";
 import { type Programs, programsKey } from "./programs.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
@@ -14,7 +14,7 @@ import { type Shape, labApiPort } from "./shapes.ts";
  * Defines pods that a drain must evict, and a DaemonSet. The namespace needs an empty node selector, because 3.11 would
  * otherwise keep its pods off the masters.
  */
-const lifeManifest = `
+const workloadManifest = `
 apiVersion: v1
 kind: Namespace
 metadata: { name: demo, annotations: { "openshift.io/node-selector": "" } }
@@ -76,7 +76,7 @@ spec:
   restartPolicy: Never
   containers: [{ name: deployment, image: "localhost/lab/pod:v1", imagePullPolicy: Never, command: [sh, -c, "true"] }]
 `;
-const budgetManifest = `
+const pdbManifest = `
 ---
 apiVersion: policy/v1beta1
 kind: PodDisruptionBudget
@@ -92,7 +92,7 @@ export interface LabKind {
 }
 
 /** Returns the cache folder for the initial state of such a cluster. */
-export function firstStateFolder(hosts: LabHosts, { grace, programs, shape }: LabKind): string {
+export function initialStateFolder(hosts: LabHosts, { grace, programs, shape }: LabKind): string {
   const masters = Object.keys(hosts).filter(isMasterName).length;
   return buildOutputs.golden(
     `${masters}-${grace}-${programsKey(programs)}${shape.map((entry) => `-${entry}`).join("")}`,
@@ -100,8 +100,8 @@ export function firstStateFolder(hosts: LabHosts, { grace, programs, shape }: La
 }
 
 /** Returns the folder with the hosts' file trees and etcd data, and creates it if it is not cached yet. */
-export async function makeFirstState(hosts: LabHosts, kind: LabKind): Promise<string> {
-  const folder = firstStateFolder(hosts, kind);
+export async function makeInitialState(hosts: LabHosts, kind: LabKind): Promise<string> {
+  const folder = initialStateFolder(hosts, kind);
   if (existsSync(folder)) return folder;
   const { programs, shape } = kind;
   const masters = Object.keys(hosts).filter(isMasterName);
@@ -135,7 +135,7 @@ async function fillCluster(
   const manifest = join(folder, "life.yaml");
   writeFileSync(
     manifest,
-    lifeManifest + budgetManifest + masters.map((name, n) => finishedPodsManifest(node(name), n + 1)).join(""),
+    workloadManifest + pdbManifest + masters.map((name, n) => finishedPodsManifest(node(name), n + 1)).join(""),
   );
   // Validation is off, because the lab's `oc` would reject topologySpreadConstraints, which a 3.11 API does not know.
   const apply = () =>
@@ -152,7 +152,7 @@ async function fillCluster(
     await untilTrue(
       "the namespace demo has its service account",
       240,
-      async () => (await askKubectl(["-n", "demo", "get", "serviceaccount", "default", "-o", "name"], port)) !== "",
+      async () => (await labKubectl(["-n", "demo", "get", "serviceaccount", "default", "-o", "name"], port)) !== "",
     );
     return apply();
   });
@@ -167,15 +167,15 @@ async function fillCluster(
     `${v2} --endpoints https://${qualifiedName(member)}:2379 set /openshift.com/network/config '{"Network":"10.128.0.0/14","SubnetLen":24,"Backend":{"Type":"vxlan"}}'`,
   );
   await untilTrue("the cluster's pods run, and those that end have ended", 180, async () => {
-    const pods = (await askKubectl(["-n", "demo", "get", "pods", "--no-headers"], port)).split("\n");
+    const pods = (await labKubectl(["-n", "demo", "get", "pods", "--no-headers"], port)).split("\n");
     const count = (state: RegExp) => pods.filter((line) => state.test(line)).length;
     return count(/ Running /) >= 4 + masters.length && count(/ Completed /) >= 2 * masters.length;
   });
 }
 
-async function untilTrue(what: string, seconds: number, isSo: () => Promise<boolean>): Promise<void> {
+async function untilTrue(what: string, seconds: number, condition: () => Promise<boolean>): Promise<void> {
   const end = Date.now() + seconds * 1000;
-  while (!(await isSo())) {
+  while (!(await condition())) {
     if (Date.now() > end) throw new Failed(`${what}: not so after ${seconds} s.`);
     await sleep(1000);
   }

@@ -31,7 +31,7 @@ const curl = (url: string, ...more: string[]): Promise<string> =>
   outputOrNothing("curl", ["-sk", "--max-time", "3", ...more, url]);
 
 /** Runs kubectl as system:admin. By default, `server` is the address of lb-0. */
-export const askKubectl = (args: readonly string[], port = 8443, server = "192.168.55.5"): Promise<string> =>
+export const labKubectl = (args: readonly string[], port = 8443, server = "192.168.55.5"): Promise<string> =>
   outputOrNothing(join(kubernetesFolder(), "kubectl"), [
     "--kubeconfig",
     join(buildOutputs.pki, "admin.kubeconfig"),
@@ -40,7 +40,7 @@ export const askKubectl = (args: readonly string[], port = 8443, server = "192.1
     ...args,
   ]);
 
-export async function lookAtLab(hosts: LabHosts, shape: readonly Shape[]): Promise<LabHealth> {
+export async function checkLabHealth(hosts: LabHosts, shape: readonly Shape[]): Promise<LabHealth> {
   const port = labApiPort(shape);
   const members = etcdHostsIn(hosts, shape).map((name) => hosts[name] ?? "");
   const masters = Object.entries(hosts).filter(([name]) => isMasterName(name));
@@ -62,7 +62,7 @@ export async function lookAtLab(hosts: LabHosts, shape: readonly Shape[]): Promi
         .filter(([name]) => name.startsWith("lb-"))
         .map(([, address]) => curl(`https://${address}:${port}/healthz/ready`)),
     ),
-    askKubectl(
+    labKubectl(
       ["get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[0].addresses[*].ip}"],
       port,
       masters[0]?.[1],
@@ -101,11 +101,11 @@ async function apiReports(hosts: LabHosts): Promise<string[]> {
 export async function waitHealthy(hosts: LabHosts, shape: readonly Shape[] = [], deadline = 600): Promise<void> {
   const end = Date.now() + deadline * 1000;
   for (;;) {
-    const seen = await lookAtLab(hosts, shape);
-    if (isHealthy(seen)) return;
+    const health = await checkLabHealth(hosts, shape);
+    if (isHealthy(health)) return;
     if (Date.now() > end) {
       const load = `load ${loadavg()[0]?.toFixed(1)} on ${availableParallelism()} processors`;
-      const missing = `The lab is not healthy after ${deadline} s: ${JSON.stringify(seen)}; ${load}.`;
+      const missing = `The lab is not healthy after ${deadline} s: ${JSON.stringify(health)}; ${load}.`;
       throw new Failed([missing, ...(await apiReports(hosts))].join("\n"));
     }
     await sleep(1000);

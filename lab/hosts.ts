@@ -18,7 +18,7 @@ import {
   sshNetwork,
   stateFolder,
 } from "./cluster.ts";
-import { type Programs, broughtPrograms, programVolumes } from "./programs.ts";
+import { type Programs, suppliedPrograms, programVolumes } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
 
 const hostScriptsFolder = import.meta.dirname;
@@ -35,7 +35,7 @@ export const writeTrees = (
     env: {
       LAB_GRACE: String(grace),
       LAB_ETCD: programs.etcd,
-      LAB_PROGRAMS: broughtPrograms(programs).join(),
+      LAB_PROGRAMS: suppliedPrograms(programs).join(),
       LAB_SHAPE: shape.join(),
       LAB_MEMBERS: etcdHostsIn(hosts, shape).join(" "),
       LAB_KUBELETS: Object.keys(hosts).filter(runsKubelet).join(" "),
@@ -55,8 +55,8 @@ export async function removeHosts(): Promise<void> {
       shift 2
     done
     [ -n "$(podman ps --all --quiet)" ] || rm -f /run/containers/networks/ipam.db`;
-  const both = [labNetwork, sshNetwork].flatMap(({ name, gateway }) => [name, gateway]);
-  await runCommand("bash", ["-c", script, "remove", ...both]);
+  const networks = [labNetwork, sshNetwork].flatMap(({ name, gateway }) => [name, gateway]);
+  await runCommand("bash", ["-c", script, "remove", ...networks]);
   rmSync(stateFolder, { recursive: true, force: true });
 }
 
@@ -185,17 +185,17 @@ export const hostExists = async (host: string): Promise<boolean> =>
   (await runCommand("bash", ["-c", `podman ps --quiet --filter name=^${containerName(host)}$`])).trim() !== "";
 
 /** Runs a bash script inside a host, without SSH. The remaining arguments become `$1`, `$2` and so on. */
-export const runInHost = (host: string, script: string, ...words: string[]): Promise<string> =>
-  podman("exec", containerName(host), "bash", "-ec", script, "lab", ...words);
+export const runInHost = (host: string, script: string, ...args: string[]): Promise<string> =>
+  podman("exec", containerName(host), "bash", "-ec", script, "lab", ...args);
 
 /** Polls until the condition holds, and treats a failed command as "not yet". Throws Failed after four minutes. */
-export async function untilLabHas(what: string, isSo: () => Promise<boolean>): Promise<void> {
+export async function waitForLab(what: string, condition: () => Promise<boolean>): Promise<void> {
   const seconds = 240;
   const end = Date.now() + seconds * 1000;
   for (;;) {
     let failure = "";
     try {
-      if (await isSo()) return;
+      if (await condition()) return;
     } catch (error) {
       if (!(error instanceof Failed)) throw error;
       failure = ` ${error.message}`;
@@ -206,12 +206,12 @@ export async function untilLabHas(what: string, isSo: () => Promise<boolean>): P
 }
 
 /** Waits until every load balancer that has a server for the master reports it in this state. */
-export function untilBalancersSee(host: string, state: "UP" | "DOWN"): Promise<void> {
+export function waitForBalancerState(host: string, state: "UP" | "DOWN"): Promise<void> {
   const script = `name=$(awk -v at="$1:" '$1 == "server" && index($3, at) == 1 { print $2 }' /etc/haproxy/haproxy.cfg)
     [ -n "$name" ] || exit 0
     echo "show stat" | socat - /var/lib/haproxy/stats | cut -d, -f2,18 | grep -qFx "$name,$2"`;
   const balancers = Object.keys(everyHost).filter((name) => name.startsWith("lb-"));
-  return untilLabHas(`the load balancers have ${host} ${state}`, async () => {
+  return waitForLab(`the load balancers have ${host} ${state}`, async () => {
     for (const balancer of balancers) await runInHost(balancer, script, everyHost[host] ?? "", state);
     return true;
   });

@@ -45,7 +45,7 @@ const sources = (): readonly KubernetesSource[] => {
       folder: ready,
       get: tool === undefined ? undefined : () => installFromConda(condaPackages, join(cacheFolder(), ready), tool),
     },
-    { from: "built here", folder: `kubernetes-${version}-built`, get: fromSource },
+    { from: "built here", folder: `kubernetes-${version}-built`, get: buildFromSource },
   ];
 };
 
@@ -102,7 +102,7 @@ const condaPackages: readonly CondaPackage[] = [
 ].map((pinned) => ({ ...pinned, version: "1.24.3", build: "h889fc20_0" }));
 
 /** Builds upstream Kubernetes with the module versions pinned in `modules/`, which are known to compile. */
-function fromSource(): Promise<string> {
+function buildFromSource(): Promise<string> {
   const stamp = ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"].flatMap((path) =>
     [`gitVersion=v${version}`, "gitMajor=1", "gitMinor=24"].map((value) => `-X ${path}.${value}`),
   );

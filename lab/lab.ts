@@ -23,15 +23,15 @@ import {
 } from "./cluster.ts";
 import { writeDrillPrograms } from "./drill-programs.ts";
 import { oldEtcd } from "./etcd32.ts";
-import { firstStateFolder, makeFirstState } from "./golden.ts";
-import { isHealthy, lookAtLab, waitHealthy } from "./health.ts";
+import { initialStateFolder, makeInitialState } from "./golden.ts";
+import { isHealthy, checkLabHealth, waitHealthy } from "./health.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
 import { loseMachine, newMachineFor } from "./new-machine.ts";
 import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
 import { takeLab, useLab } from "./one-user.ts";
 import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
-import { labShapes, shapesIn } from "./shapes.ts";
+import { labShapes, parseShapes } from "./shapes.ts";
 import {
   type LabOptions,
   labHostsSoFar,
@@ -63,7 +63,7 @@ function withTestPrograms(options: LabOptions): LabOptions {
 export async function prepareLab(wanted: LabOptions): Promise<void> {
   const options = withTestPrograms(wanted);
   const [hosts, kind] = [labHosts(options.masters, options.shape), labKindOf(options)];
-  if (!existsSync(firstStateFolder(hosts, kind))) await useLab(() => makeFirstState(hosts, kind));
+  if (!existsSync(initialStateFolder(hosts, kind))) await useLab(() => makeInitialState(hosts, kind));
 }
 
 /** Restores the hosts, their data and the stack to the initial state. The lab must have been built. */
@@ -73,7 +73,7 @@ export async function resetLab(wanted: LabOptions = savedOptions()): Promise<Lab
   const kind = labKindOf(options);
   const { programs, shape } = kind;
   const hosts = labHosts(options.masters, shape);
-  const folder = await makeFirstState(hosts, kind);
+  const folder = await makeInitialState(hosts, kind);
   await withProgress(`lab of ${options.masters} masters: back to its first state`, async () => {
     await removeHosts();
     await startHosts(hosts, programs, join(folder, "trees"), { shape, data: join(folder, "etcd") });
@@ -102,7 +102,7 @@ export async function labEnvironment(): Promise<Record<string, string>> {
 }
 
 /** Installs the etcdctl of OpenShift 3.11 on these masters, so newer commands fail. Their etcd is unchanged. */
-async function giveEtcdctl32(masters: readonly string[]): Promise<void> {
+async function installEtcdctl32(masters: readonly string[]): Promise<void> {
   const program = join(await oldEtcd("3.2.32"), "etcdctl");
   await Promise.all(masters.map((host) => podman("cp", program, `${containerName(host)}:/usr/bin/etcdctl`)));
 }
@@ -114,7 +114,7 @@ function etcdVersion(text: string): EtcdVersion {
 }
 
 /** Adds the worker nodes if they are missing, and simulates their kubelets until the command is interrupted. */
-async function keepNodes(): Promise<never> {
+async function runWorkerNodes(): Promise<never> {
   await useLab(async () =>
     hasAddedNodes() ? simulateWorkers() : withProgress("twelve nodes, a router and an application", addNodes),
   );
@@ -135,13 +135,13 @@ async function showStatus(): Promise<number> {
     const from = { path: "on PATH", download: "downloaded", build: "built here" }[origin];
     console.log(`this machine\n  pulumi (${from}): ${version}`);
   }
-  const seen = await lookAtLab(hosts, shape);
-  console.log(JSON.stringify(seen));
-  return isHealthy(seen) ? 0 : 1;
+  const health = await checkLabHealth(hosts, shape);
+  console.log(JSON.stringify(health));
+  return isHealthy(health) ? 0 : 1;
 }
 
 /** Returns the `ssh` arguments that run `command` on a host as root, with the lab's own key and known_hosts. */
-export function sshWords(host: string, command: readonly string[]): string[] {
+export function labSshArgs(host: string, command: readonly string[]): string[] {
   const address = everyHost[host.replace(`.${domain}`, "")];
   if (address === undefined)
     throw new Failed(`There is no host '${host}' in the lab; it has ${Object.keys(everyHost).join(", ")}.`);
@@ -157,7 +157,7 @@ export function sshWords(host: string, command: readonly string[]): string[] {
 async function labCommand(): Promise<number> {
   const [verb, ...rest] = process.argv.slice(2);
   if (verb === "ssh")
-    return spawnSync("ssh", sshWords(rest[0] ?? "", rest.slice(1)), { stdio: "inherit" }).status ?? 255;
+    return spawnSync("ssh", labSshArgs(rest[0] ?? "", rest.slice(1)), { stdio: "inherit" }).status ?? 255;
   const { values, positionals } = parseArgs({
     args: rest,
     allowPositionals: verb === "lose" || verb === "new-machine",
@@ -176,7 +176,7 @@ async function labCommand(): Promise<number> {
         masters: Number(values.masters),
         grace: Number(values.grace),
         etcd: etcdVersion(values.etcd),
-        shape: shapesIn(values.shape),
+        shape: parseShapes(values.shape),
         ...(values.programs === undefined ? {} : { programs: values.programs }),
       });
       showProgress(
@@ -193,7 +193,7 @@ async function labCommand(): Promise<number> {
       if (savedOptions().etcd !== "3.4") showProgress("every master has the etcdctl of OpenShift 3.11 already");
       else
         await withProgress("etcdctl 3.2.32, which OpenShift 3.11 has, on every master", () =>
-          giveEtcdctl32(Object.keys(labHostsSoFar()).filter(isMasterName)),
+          installEtcdctl32(Object.keys(labHostsSoFar()).filter(isMasterName)),
         );
       return 0;
     case "lose":
@@ -216,7 +216,7 @@ async function labCommand(): Promise<number> {
       return 0;
     }
     case "nodes":
-      return keepNodes();
+      return runWorkerNodes();
     case "status":
       return showStatus();
     case "env":

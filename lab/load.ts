@@ -12,7 +12,7 @@ import { createSecureContext } from "node:tls";
 import { messageOf } from "../providers/formats/text/refusal.ts";
 import { runCommand } from "../tools/command.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
-import { askSteadily } from "./steady-client.ts";
+import { sendAtFixedRate } from "./steady-client.ts";
 
 /** This machine adds these addresses while the load runs, so that `balance source` picks different servers. */
 const sourceAddresses = ["192.168.55.101", "192.168.55.102", "192.168.55.103", "192.168.55.104", "192.168.55.105"];
@@ -72,7 +72,7 @@ export async function startLoad(
   const clients = new LoadClients();
   const pairs = balancers.flatMap((balancer) => sourceAddresses.map((source) => ({ balancer, source })));
   const every = (milliseconds: number, ask: () => Promise<void>) =>
-    milliseconds === 0 ? [] : [askSteadily(milliseconds, ask)];
+    milliseconds === 0 ? [] : [sendAtFixedRate(milliseconds, ask)];
   const stops = pairs.flatMap(({ balancer, source }) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     return [
@@ -84,10 +84,10 @@ export async function startLoad(
   const started = Date.now();
   if (watches) for (const { balancer, source } of pairs) clients.watch(balancer, source);
   const end = () => Promise.all(stops.map((stop) => stop()));
-  const bound = setTimeout(() => void end(), limit * 1000);
+  const limitTimer = setTimeout(() => void end(), limit * 1000);
   return {
     stop: async () => {
-      clearTimeout(bound);
+      clearTimeout(limitTimer);
       const seconds = (Date.now() - started) / 1000;
       clients.endWatches();
       await end();
@@ -97,7 +97,7 @@ export async function startLoad(
   };
 }
 
-const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
+const pkiFile = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
 const addressAndPort = (balancer: string): { host: string; port: number } => {
   const [host = "", port = "8443"] = balancer.split(":");
   return { host, port: Number(port) };
@@ -121,30 +121,34 @@ class LoadClients {
     ended: { kept: 0, watches: 0 },
   };
   // The certificates are parsed once. Parsing them for each connection takes processor time from the lab's hosts.
-  readonly #tls = { secureContext: createSecureContext({ ca: file("ca.crt") }), servername: "kubernetes" };
+  readonly #tls = { secureContext: createSecureContext({ ca: pkiFile("ca.crt") }), servername: "kubernetes" };
   readonly #admin = {
-    secureContext: createSecureContext({ ca: file("ca.crt"), cert: file("admin.crt"), key: file("admin.key") }),
+    secureContext: createSecureContext({
+      ca: pkiFile("ca.crt"),
+      cert: pkiFile("admin.crt"),
+      key: pkiFile("admin.key"),
+    }),
   };
   /** Connections that have served a response. The agent's `reusedSocket` is not set for requests that were queued. */
   readonly #kept = new WeakSet<Socket>();
   readonly #watching = new Set<() => void>();
-  #ending = false;
+  #stopping = false;
 
-  ask(balancer: string, source: string, way: SendOptions = {}): Promise<void> {
+  ask(balancer: string, source: string, options: SendOptions = {}): Promise<void> {
     this.seen.requests += 1;
-    if (way.reads === true) this.seen.reads.requests += 1;
-    const kind = way.reads === true ? " (read)" : way.agent === undefined ? "" : " (kept)";
-    return this.#once(balancer, source, way).catch((error: unknown) =>
+    if (options.reads === true) this.seen.reads.requests += 1;
+    const kind = options.reads === true ? " (read)" : options.agent === undefined ? "" : " (kept)";
+    return this.#sendWithRetry(balancer, source, options).catch((error: unknown) =>
       this.#fail(`${source} → ${balancer}${kind}`, error),
     );
   }
 
   /** Like any HTTP client, retries once on a new connection if the keep-alive connection turns out to be closed. */
-  async #once(balancer: string, source: string, way: SendOptions): Promise<void> {
+  async #sendWithRetry(balancer: string, source: string, options: SendOptions): Promise<void> {
     try {
-      await this.#send(balancer, source, way);
+      await this.#send(balancer, source, options);
     } catch (error) {
-      if (!(error instanceof ConnectionEnded)) throw error;
+      if (!(error instanceof ConnectionClosed)) throw error;
       this.seen.ended.kept += 1;
       await this.#send(balancer, source, {});
     }
@@ -158,43 +162,45 @@ class LoadClients {
     return new Promise((resolve, reject) => {
       let isKept = false;
       let sent = Date.now();
-      const asked = request(
+      const outgoing = request(
         { ...this.#tls, ...what, ...addressAndPort(balancer), localAddress, agent: agent ?? false },
-        (answer: IncomingMessage) => {
+        (response: IncomingMessage) => {
           if (!isKept) this.seen.connections += 1;
-          this.#kept.add(answer.socket);
-          answer.on("error", reject);
-          answer.on("end", () => {
+          this.#kept.add(response.socket);
+          response.on("error", reject);
+          response.on("end", () => {
             slow.slowest = Math.max(slow.slowest, Date.now() - sent);
-            if (answer.statusCode === 200) resolve();
+            if (response.statusCode === 200) resolve();
             else
               reject(
-                isKept && isShuttingDown(answer) ? new ConnectionEnded() : new Error(`HTTP ${answer.statusCode ?? 0}`),
+                isKept && isShuttingDown(response)
+                  ? new ConnectionClosed()
+                  : new Error(`HTTP ${response.statusCode ?? 0}`),
               );
           });
-          answer.resume();
+          response.resume();
         },
       );
-      asked.on("socket", (socket) => {
+      outgoing.on("socket", (socket) => {
         isKept = this.#kept.has(socket);
         sent = Date.now();
       });
-      asked.on("timeout", () => asked.destroy(new Error(`no answer within ${what.timeout / 1000} s`)));
-      asked.on("error", (error: NodeJS.ErrnoException) =>
-        reject(isKept && /^(ECONNRESET|EPIPE)$/.test(error.code ?? "") ? new ConnectionEnded() : error),
+      outgoing.on("timeout", () => outgoing.destroy(new Error(`no answer within ${what.timeout / 1000} s`)));
+      outgoing.on("error", (error: NodeJS.ErrnoException) =>
+        reject(isKept && /^(ECONNRESET|EPIPE)$/.test(error.code ?? "") ? new ConnectionClosed() : error),
       );
-      asked.end();
+      outgoing.end();
     });
   }
 
   /** Keeps a watch open. When the API server closes it, the client opens another one, which must succeed. */
   watch(host: string, localAddress: string): void {
-    if (this.#ending) return;
+    if (this.#stopping) return;
     this.seen.watches += 1;
     let answered = false;
-    const over = (error?: Error) => {
+    const onClose = (error?: Error) => {
       this.#watching.delete(stop);
-      if (this.#ending) return;
+      if (this.#stopping) return;
       if (!answered) this.#fail(`${localAddress} → ${host} (watch)`, error ?? new Error("closed before an answer"));
       else this.seen.ended.watches += 1;
       setTimeout(() => this.watch(host, localAddress), 100);
@@ -203,9 +209,9 @@ class LoadClients {
     const once = (error?: Error) => {
       if (reported) return;
       reported = true;
-      over(error);
+      onClose(error);
     };
-    const asked = request(
+    const outgoing = request(
       {
         ...this.#tls,
         ...this.#admin,
@@ -214,16 +220,16 @@ class LoadClients {
         agent: false,
         path: "/api/v1/namespaces?watch=true&timeoutSeconds=3600",
       },
-      (answer) => {
-        answered = answer.statusCode === 200;
-        answer.on("error", once).on("close", () => once(new Error(`HTTP ${answer.statusCode ?? 0}`)));
-        answer.resume();
+      (response) => {
+        answered = response.statusCode === 200;
+        response.on("error", once).on("close", () => once(new Error(`HTTP ${response.statusCode ?? 0}`)));
+        response.resume();
       },
     );
-    const stop = () => asked.destroy();
+    const stop = () => outgoing.destroy();
     this.#watching.add(stop);
-    asked.on("error", once);
-    asked.end();
+    outgoing.on("error", once);
+    outgoing.end();
   }
 
   #fail(where: string, error: unknown): void {
@@ -231,19 +237,19 @@ class LoadClients {
   }
 
   endWatches(): void {
-    this.#ending = true;
+    this.#stopping = true;
     for (const stop of this.#watching) stop();
   }
 }
 
 /** The keep-alive connection was closed before any response, or the API server replied that it is shutting down. */
-class ConnectionEnded extends Error {}
+class ConnectionClosed extends Error {}
 
 /** A stopping API server answers requests on open connections with 503 and Retry-After. Kubernetes clients retry. */
-const isShuttingDown = (answer: IncomingMessage): boolean =>
-  answer.statusCode === 503 && answer.headers["retry-after"] !== undefined;
+const isShuttingDown = (response: IncomingMessage): boolean =>
+  response.statusCode === 503 && response.headers["retry-after"] !== undefined;
 
-export const loadInWords = (seen: LoadResult): string =>
+export const describeLoad = (seen: LoadResult): string =>
   `${seen.requests} requests (${seen.perSecond.toFixed(0)}/s, ${seen.connections} new TLS connections), ${seen.failed.length} failed, slowest ${seen.slowest} ms; ` +
   `${seen.reads.requests} of them read from etcd, slowest ${seen.reads.slowest} ms; ` +
   `${seen.watches} watches; ended by the API: ${seen.ended.kept} kept connections, ${seen.ended.watches} watches`;

@@ -119,9 +119,9 @@ export class LoopbackEtcd {
     const pki = api === 3 ? ["--cert", "--key", "--cacert"] : ["--cert-file", "--key-file", "--ca-file"];
     const files = ["peer.crt", "peer.key", "ca.crt"].flatMap((file, i) => [pki[i] ?? "", file]);
     const limit = api === 3 ? ["--command-timeout", "6s"] : [];
-    const words = [...files, "--endpoints", at.map(this.client).join(","), ...limit, ...args];
+    const argv = [...files, "--endpoints", at.map(this.client).join(","), ...limit, ...args];
     const script = merged ? 'exec "$0" "$@" 2>&1' : 'exec "$0" "$@"';
-    const { status, stdout, stderr } = spawnSync("sh", ["-c", script, join(this.#programs, "etcdctl"), ...words], {
+    const { status, stdout, stderr } = spawnSync("sh", ["-c", script, join(this.#programs, "etcdctl"), ...argv], {
       cwd: this.folder,
       env: { ...plainEnvironment, ETCDCTL_API: String(api) },
       encoding: "utf8",

@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed, runCommand } from "../tools/command.ts";
 import { isMasterName, qualifiedName, sshAddress, stateFolder } from "./cluster.ts";
-import { askKubectl } from "./health.ts";
-import { removeOneHost, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
+import { labKubectl } from "./health.ts";
+import { removeOneHost, runInHost, startHosts, waitForBalancerState, waitForLab, writeTrees } from "./hosts.ts";
 import { labApiPort } from "./shapes.ts";
 import { knownHostLine, labHostsSoFar, labKindOf, savedOptions, stackFiles } from "./stack.ts";
 import { readStandIn } from "./stand-ins.ts";
@@ -63,10 +63,10 @@ export async function loseMachine(host: string): Promise<void> {
   const others = Object.entries(labHostsSoFar()).filter(([name]) => isMasterName(name) && name !== host);
   const readiness = 'jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Ready")].status} {end}';
   await removeOneHost(host);
-  await untilBalancersSee(host, "DOWN");
-  await untilLabHas(`the Node ${node} is not ready`, async () => {
+  await waitForBalancerState(host, "DOWN");
+  await waitForLab(`the Node ${node} is not ready`, async () => {
     for (const [, address] of others) {
-      const nodes = await askKubectl(["get", "nodes", "-o", readiness], labApiPort(shape), address);
+      const nodes = await labKubectl(["get", "nodes", "-o", readiness], labApiPort(shape), address);
       if (nodes !== "") return !nodes.split(" ").includes(`${node}=True`);
     }
     return false;
@@ -108,7 +108,7 @@ export async function newMachineFor(host: string): Promise<FreshLabMachine> {
   writeFileSync(ownKnownHosts, line);
   const settings = [`UserKnownHostsFile=${ownKnownHosts}`, `HostKeyAlias=${host}`, "BatchMode=yes", "ConnectTimeout=3"];
   const logIn = ["-i", stackFiles.key, ...settings.flatMap((setting) => ["-o", setting])];
-  await untilLabHas(`SSH and containerd answer on ${host}`, async () => {
+  await waitForLab(`SSH and containerd answer on ${host}`, async () => {
     await runInHost(host, "ctr version");
     await runCommand("ssh", [...logIn, `root@${sshAddress(address, kind.shape)}`, "true"]);
     return true;

@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed, runCommand } from "../tools/command.ts";
-import { askLabApi, hasReadyCondition, listLabNodes } from "./cluster-api.ts";
+import { requestLabApi, hasReadyCondition, listLabNodes } from "./cluster-api.ts";
 import {
   type LabHosts,
   qualifiedName,
@@ -11,8 +11,8 @@ import {
   stateFolder,
   workerHosts,
 } from "./cluster.ts";
-import { containerName, hostExists, podman, runInHost, startHosts, untilLabHas, writeTrees } from "./hosts.ts";
-import { askRoute, routeEntrances } from "./route-load.ts";
+import { containerName, hostExists, podman, runInHost, startHosts, waitForLab, writeTrees } from "./hosts.ts";
+import { requestRoute, routeEndpoints } from "./route-load.ts";
 import { type NodeSimulator, kubeletLabel, registerSimulatedNode, simulateKubelets } from "./simulated-nodes.ts";
 import {
   editLabFile,
@@ -55,7 +55,7 @@ function inventoryWithNodes(inventory: string): string {
 }
 
 /** Adds the new nodes to known_hosts, the inventory, the stack's configuration and the running hosts' /etc/hosts. */
-async function introduceNodes(running: readonly string[]): Promise<void> {
+async function announceNodes(running: readonly string[]): Promise<void> {
   appendFileSync(stackFiles.knownHosts, knownHostsText(addedHosts));
   editLabFile(stackFiles.inventory, inventoryWithNodes);
   editLabFile(stackFiles.config, withAddedNodes);
@@ -66,14 +66,14 @@ async function introduceNodes(running: readonly string[]): Promise<void> {
 /** Gives a real node the image, its labels, and routes to the other nodes' pods (like flannel's host-gw backend). */
 async function prepareRealNode(host: string, imageArchive: string): Promise<void> {
   await podman("cp", imageArchive, `${containerName(host)}:/var/tmp/web.tar`);
-  await untilLabHas(`containerd answers on ${host}`, () => runInHost(host, "ctr version").then(() => true));
+  await waitForLab(`containerd answers on ${host}`, () => runInHost(host, "ctr version").then(() => true));
   const script = `ctr -n k8s.io images import /var/tmp/web.tar
     for address in "$@"; do ip route replace "10.128.\${address##*.}.0/24" via "$address"; done`;
   const others = Object.values(realNodeHosts).filter((address) => address !== realNodeHosts[host]);
   await runInHost(host, script, ...others);
   const labels = { [`node-role.kubernetes.io/${roleOf(host)}`]: "true", [kubeletLabel]: "real" };
-  await untilLabHas(`the Node of ${host} has its labels`, () =>
-    askLabApi("PATCH", `/api/v1/nodes/${qualifiedName(host)}`, { metadata: { labels } }).then(() => true),
+  await waitForLab(`the Node of ${host} has its labels`, () =>
+    requestLabApi("PATCH", `/api/v1/nodes/${qualifiedName(host)}`, { metadata: { labels } }).then(() => true),
   );
 }
 
@@ -83,15 +83,19 @@ async function registerWorker(host: string, address: string): Promise<void> {
 }
 
 const untilSshAnswers = (): Promise<void> =>
-  untilLabHas("SSH answers on every node", async () => {
+  waitForLab("SSH answers on every node", async () => {
     const keys = await runCommand("ssh-keyscan", ["-t", "ed25519", ...Object.values(workerHosts)]);
     return Object.values(workerHosts).every((address) => keys.includes(`${address} ssh-ed25519 `));
   });
 
 const untilSchedulable = (): Promise<void> =>
-  untilLabHas("every worker node is Ready and without taints", async () => {
-    const fit = (await listLabNodes()).filter((node) => hasReadyCondition(node) && node.spec.taints === undefined);
-    return Object.keys(workerHosts).every((host) => fit.some((node) => node.metadata.name === qualifiedName(host)));
+  waitForLab("every worker node is Ready and without taints", async () => {
+    const schedulable = (await listLabNodes()).filter(
+      (node) => hasReadyCondition(node) && node.spec.taints === undefined,
+    );
+    return Object.keys(workerHosts).every((host) =>
+      schedulable.some((node) => node.metadata.name === qualifiedName(host)),
+    );
   });
 
 const routerPool = (name: string, port: number): string => `
@@ -111,7 +115,7 @@ async function addRouterPools(balancer: string): Promise<void> {
   await runInHost(balancer, 'printf %s "$1" >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy', pools);
   // haproxy shows a server as UP before its first check, so wait for the check's result.
   const script = 'echo "show stat" | socat - /var/lib/haproxy/stats | grep -c "^router-https\\?,infra-.*,UP,.*,L4OK,"';
-  await untilLabHas(
+  await waitForLab(
     `${balancer} has checked every router`,
     async () => Number(await runInHost(balancer, script)) === 2 * routerHosts.length,
   );
@@ -119,8 +123,8 @@ async function addRouterPools(balancer: string): Promise<void> {
 
 function untilEveryPodAnswers(): Promise<void> {
   const silent = new Set(Object.keys(realNodeHosts).map(qualifiedName));
-  return untilLabHas("both routers and both pods of the application answer through the load balancers", async () => {
-    const answers = await Promise.all(routeEntrances.map(({ balancer, port }) => askRoute(balancer, port))).catch(
+  return waitForLab("both routers and both pods of the application answer through the load balancers", async () => {
+    const answers = await Promise.all(routeEndpoints.map(({ balancer, port }) => requestRoute(balancer, port))).catch(
       (error: unknown) => Promise.reject(new Failed(String(error))),
     );
     for (const node of answers.flat()) silent.delete(node);
@@ -146,7 +150,7 @@ export async function addNodes(): Promise<NodeSimulator> {
     writeTrees(treesFolder, { ...before, ...addedHosts }, kind).then(() =>
       startHosts(addedHosts, kind.programs, treesFolder),
     ),
-    introduceNodes(Object.keys(before)),
+    announceNodes(Object.keys(before)),
   ]);
   await Promise.all(Object.entries(simulatedNodeHosts).map(([host, address]) => registerWorker(host, address)));
   const simulator = simulateWorkers();

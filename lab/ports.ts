@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Server } from "node:net";
 
 /** Returns a port on which nothing is listening right now. */
 export async function freePort(): Promise<number> {
-  const server = await listening();
+  const server = await startServer();
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, "close");
@@ -16,12 +16,12 @@ export async function freePort(): Promise<number> {
  * explicitly, because the kernel may reuse a port that it chose itself for the next client, which would then connect to
  * itself.
  */
-export async function deafPort(): Promise<{ port: number; free: () => void }> {
-  const server = await listening();
-  const there = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+export async function reserveClosedPort(): Promise<{ port: number; free: () => void }> {
+  const server = await startServer();
+  const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
   for (;;) {
     const localPort = await freePort();
-    const socket = connect({ ...there, localPort });
+    const socket = connect({ ...target, localPort });
     try {
       await once(socket, "connect");
     } catch (error) {
@@ -34,7 +34,7 @@ export async function deafPort(): Promise<{ port: number; free: () => void }> {
   }
 }
 
-async function listening(): Promise<Server> {
+async function startServer(): Promise<Server> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   return server;

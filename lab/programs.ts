@@ -5,7 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { Failed, runTogether } from "../tools/command.ts";
 import { goBuild } from "../tools/go-build.ts";
 import { buildOutputs, isMasterName, runsKubelet } from "./cluster.ts";
-import { type OldEtcd, etcdFrom, hasOldEtcd, isOldEtcd, makeSoonestEtcd32, oldEtcd } from "./etcd32.ts";
+import { type OldEtcd, etcdOrigin, hasOldEtcd, isOldEtcd, installAnyEtcd32, oldEtcd } from "./etcd32.ts";
 import { kubernetes, kubernetesFolder } from "./kubernetes.ts";
 
 /**
@@ -57,7 +57,7 @@ export function programsIn(folder: string): Program[] {
 }
 
 /** Lists the programs given with `--programs`, if any. Throws like `programsIn`. */
-export const broughtPrograms = ({ folder }: Programs): Program[] => (folder === undefined ? [] : programsIn(folder));
+export const suppliedPrograms = ({ folder }: Programs): Program[] => (folder === undefined ? [] : programsIn(folder));
 
 /** Checks whether everything that `buildPrograms` builds is already there. */
 export const hasPrograms = (etcd: EtcdVersion | "3.2"): boolean =>
@@ -79,7 +79,7 @@ export async function buildPrograms(etcd: EtcdVersion | "3.2"): Promise<EtcdVers
     });
   let version: EtcdVersion = "3.2.32";
   await runTogether(buildWrapper, async () => {
-    version = etcd === "3.2" ? await makeSoonestEtcd32() : etcd;
+    version = etcd === "3.2" ? await installAnyEtcd32() : etcd;
     if (isOldEtcd(version)) await oldEtcd(version);
   });
   return version;
@@ -90,7 +90,7 @@ const mayRunEtcd = (host: string): boolean => isMasterName(host) || host.startsW
 /** Returns the podman `-v` options that mount a host's programs. */
 export async function programVolumes(host: string, programs: Programs): Promise<string[]> {
   const { etcd, folder } = programs;
-  const given = broughtPrograms(programs);
+  const given = suppliedPrograms(programs);
   const files = [
     ...(runsKubelet(host) ? [[kubernetesFolder(), "/opt/lab/bin"]] : []),
     ...(isMasterName(host) ? [[buildOutputs.openshift, "/opt/lab/openshift"]] : []),
@@ -126,19 +126,19 @@ export function programsKey({ etcd, folder }: Programs): string {
 
 /** Returns a script that prints `program (origin): version` for each program of a host. */
 export function versionsScript(host: string, etcd: EtcdVersion): string {
-  const member = ["etcd", etcdFrom(etcd), "/usr/bin/etcd --version"] as const;
+  const member = ["etcd", etcdOrigin(etcd), "/usr/bin/etcd --version"] as const;
   const ofKubernetes = kubernetes()?.from ?? "missing";
-  const behind = 'echo "$(/opt/lab/bin/kubelet --version) behind lab/openshift"';
-  const asked = isMasterName(host)
+  const wrapperVersion = 'echo "$(/opt/lab/bin/kubelet --version) behind lab/openshift"';
+  const queries = isMasterName(host)
     ? [
         member,
-        ["etcdctl", etcdFrom(etcd), "ETCDCTL_API=3 /usr/bin/etcdctl version"],
+        ["etcdctl", etcdOrigin(etcd), "ETCDCTL_API=3 /usr/bin/etcdctl version"],
         ["oc", "lab/files/oc", "/usr/local/bin/oc version"],
         ["kubelet", ofKubernetes, "/usr/local/sbin/lab-kubelet --version"],
         [
           "openshift",
           ofKubernetes,
-          `if [ -x /opt/lab/programs/openshift ]; then /opt/lab/programs/openshift version; else ${behind}; fi`,
+          `if [ -x /opt/lab/programs/openshift ]; then /opt/lab/programs/openshift version; else ${wrapperVersion}; fi`,
         ],
       ]
     : host.startsWith("lb-")
@@ -148,7 +148,7 @@ export function versionsScript(host: string, etcd: EtcdVersion): string {
         : [];
   const isGiven = (name: string) =>
     [name, ...(name === "kubelet" ? ["hyperkube"] : [])].map((name) => `[ -e /opt/lab/programs/${name} ]`).join(" || ");
-  return asked
+  return queries
     .map(
       ([name = "", origin = "", command = ""]) =>
         `from='${origin}'; if ${isGiven(name)}; then from=given; fi; echo "  ${name} ($from): $( (${command}) 2>&1 | head -n 1)"`,

@@ -4,7 +4,7 @@ import { get as getSecure } from "node:https";
 import { text } from "node:stream/consumers";
 import { labPkiFile } from "./cluster-api.ts";
 import { domain, everyHost } from "./cluster.ts";
-import { askSteadily } from "./steady-client.ts";
+import { sendAtFixedRate } from "./steady-client.ts";
 
 export interface RouteLoadResult {
   readonly requests: number;
@@ -20,7 +20,7 @@ export interface RunningRouteLoad {
 }
 
 /** Every combination of a load balancer and a router port. */
-export const routeEntrances: readonly { readonly balancer: string; readonly port: 80 | 443 }[] = [
+export const routeEndpoints: readonly { readonly balancer: string; readonly port: 80 | 443 }[] = [
   "lb-0",
   "lb-1",
 ].flatMap((balancer) => ([80, 443] as const).map((port) => ({ balancer, port })));
@@ -31,33 +31,34 @@ const routeName = `shop.apps.${domain}`;
  * Sends one request on a new connection, and never repeats it.
  * @returns the Nodes of the router and of the application's pod that answered
  */
-export async function askRoute(balancer: string, port: 80 | 443): Promise<string[]> {
+export async function requestRoute(balancer: string, port: 80 | 443): Promise<string[]> {
   const signal = AbortSignal.timeout(15_000);
   const options = { host: everyHost[balancer], port, headers: { host: routeName }, agent: false, signal };
-  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-    const asked =
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const outgoing =
       port === 80
         ? getPlain(options, resolve)
         : getSecure({ ...options, ca: labPkiFile("ca.crt"), servername: routeName }, resolve);
-    asked.on("error", reject);
+    outgoing.on("error", reject);
   });
-  const body = await text(answer);
-  if (answer.statusCode !== 200) throw new Error(`HTTP ${answer.statusCode ?? 0}`);
-  return [String(answer.headers["x-router"]), body];
+  const body = await text(response);
+  if (response.statusCode !== 200) throw new Error(`HTTP ${response.statusCode ?? 0}`);
+  return [String(response.headers["x-router"]), body];
 }
 
 /** @param every milliseconds between two requests to one port of one load balancer */
 export function startRouteLoad(every = 200): RunningRouteLoad {
   const result = { requests: 0, failed: [] as string[], answeredBy: {} as Record<string, number> };
-  const ask = async (balancer: string, port: 80 | 443): Promise<void> => {
+  const send = async (balancer: string, port: 80 | 443): Promise<void> => {
     result.requests += 1;
     try {
-      for (const node of await askRoute(balancer, port)) result.answeredBy[node] = (result.answeredBy[node] ?? 0) + 1;
+      for (const node of await requestRoute(balancer, port))
+        result.answeredBy[node] = (result.answeredBy[node] ?? 0) + 1;
     } catch (error) {
       result.failed.push(`${new Date().toISOString()} ${balancer}:${port}: ${String(error)}`);
     }
   };
-  const stops = routeEntrances.map(({ balancer, port }) => askSteadily(every, () => ask(balancer, port)));
+  const stops = routeEndpoints.map(({ balancer, port }) => sendAtFixedRate(every, () => send(balancer, port)));
   return {
     stop: async (): Promise<RouteLoadResult> => {
       await Promise.all(stops.map((stop) => stop()));

@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed } from "../tools/command.ts";
 import { type LabHosts, everyHost, isMasterName, labHosts, qualifiedName, stateFolder } from "./cluster.ts";
-import { hostExists, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
+import { hostExists, runInHost, startHosts, waitForBalancerState, waitForLab, writeTrees } from "./hosts.ts";
 import {
   editLabFile,
   knownHostsText,
@@ -20,22 +20,22 @@ interface Member {
   readonly peerUrl: string;
 }
 
-const configOfMaster = "/etc/origin/master/master-config.yaml";
+const labMasterConfigPath = "/etc/origin/master/master-config.yaml";
 const addressOf = (host: string): string => everyHost[host] ?? "";
 const memberUrl = (name: string): string => `https://${name}:2379`;
 
-const etcdctlOn = (host: string, ...words: string[]): Promise<string> =>
+const etcdctlOn = (host: string, ...args: string[]): Promise<string> =>
   runInHost(
     host,
     'ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key "$@"',
     `--endpoints=${memberUrl(addressOf(host))}`,
-    ...words,
+    ...args,
   );
-const ocOn = (host: string, ...words: string[]): Promise<string> =>
-  runInHost(host, 'KUBECONFIG=/etc/origin/master/admin.kubeconfig oc --request-timeout=5s "$@"', ...words);
+const ocOn = (host: string, ...args: string[]): Promise<string> =>
+  runInHost(host, 'KUBECONFIG=/etc/origin/master/admin.kubeconfig oc --request-timeout=5s "$@"', ...args);
 
-async function hostsWhere(hosts: readonly string[], isSo: (host: string) => Promise<boolean>): Promise<string[]> {
-  const answers = await Promise.all(hosts.map(isSo));
+async function hostsWhere(hosts: readonly string[], condition: (host: string) => Promise<boolean>): Promise<string[]> {
+  const answers = await Promise.all(hosts.map(condition));
   return hosts.filter((_, place) => answers[place]);
 }
 
@@ -53,7 +53,7 @@ async function membersSeenBy(host: string): Promise<Member[]> {
 /** Sets masterCount in a master-config.yaml, and applies `change` to its etcdClientInfo.urls. */
 function scaledConfig(text: string, masterCount: number, change: (urls: string[]) => string[]): string {
   const list = /^(etcdClientInfo:\n(?: .*\n)*? +urls:\n)((?:( +- ).*\n)+)/m;
-  if (!list.test(text)) throw new Failed(`${configOfMaster} has no list etcdClientInfo.urls.`);
+  if (!list.test(text)) throw new Failed(`${labMasterConfigPath} has no list etcdClientInfo.urls.`);
   return text
     .replace(list, (_all, head: string, items: string, dash: string) => {
       const urls = items
@@ -71,7 +71,7 @@ function scaledConfig(text: string, masterCount: number, change: (urls: string[]
 }
 
 /** Adapts the new host's file tree so that it joins a running cluster with these members. */
-function fitTree(tree: string, members: readonly Member[], own: Member, masterCount: number): void {
+function adaptTree(tree: string, members: readonly Member[], own: Member, masterCount: number): void {
   const all = [...members, own];
   const cluster = all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
   editLabFile(join(tree, "etc/etcd/etcd.conf"), (text) =>
@@ -83,40 +83,44 @@ function fitTree(tree: string, members: readonly Member[], own: Member, masterCo
   editLabFile(join(tree, "etc/sysconfig/flanneld"), (text) =>
     text.replace(/^(FLANNEL_ETCD_ENDPOINTS=).*/m, `$1${members.map(({ name }) => memberUrl(name)).join()}`),
   );
-  editLabFile(join(tree, configOfMaster), (text) =>
+  editLabFile(join(tree, labMasterConfigPath), (text) =>
     scaledConfig(text, masterCount, () => all.map(({ name }) => memberUrl(name))),
   );
 }
 
 /** etcd refuses a new member until the others have been connected for some seconds. */
 const addMember = (through: string, { name, peerUrl }: Member): Promise<void> =>
-  untilLabHas(`etcd has a member for ${name}`, async () => {
+  waitForLab(`etcd has a member for ${name}`, async () => {
     if (!(await membersSeenBy(through)).some((member) => member.peerUrl === peerUrl))
       await etcdctlOn(through, "member", "add", name, `--peer-urls=${peerUrl}`);
     return true;
   });
 
 const untilApiIsReady = (host: string): Promise<void> =>
-  untilLabHas(`the API of ${host} is ready`, async () => {
+  waitForLab(`the API of ${host} is ready`, async () => {
     const url = `https://${addressOf(host)}:8443/healthz/ready`;
     return (await runInHost(host, 'curl -sk --max-time 3 "$1"', url)).trim() === "ok";
   });
 
 /** Restarts the API over a second after its configuration was written, so timestamps in seconds show the order. */
 async function restartApi(host: string): Promise<void> {
-  await runInHost(host, 'until [ "$(date +%s)" -ge $(($(stat -c %Y "$1") + 2)) ]; do sleep 0.2; done', configOfMaster);
+  await runInHost(
+    host,
+    'until [ "$(date +%s)" -ge $(($(stat -c %Y "$1") + 2)) ]; do sleep 0.2; done',
+    labMasterConfigPath,
+  );
   // A master on a new machine may lack the script, so send its text.
   await runInHost(host, readFileSync(join(import.meta.dirname, "files/master-restart"), "utf8"), "api");
   await untilApiIsReady(host);
-  await untilBalancersSee(host, "UP");
+  await waitForBalancerState(host, "UP");
 }
 
 async function untilClusterHas(added: string, masters: readonly string[]): Promise<void> {
-  await untilLabHas(`the Node of ${added} is ready`, async () => {
+  await waitForLab(`the Node of ${added} is ready`, async () => {
     const ready = 'jsonpath={.status.conditions[?(@.type=="Ready")].status}';
     return (await ocOn(added, "get", "node", qualifiedName(added), "-o", ready)).trim() === "True";
   });
-  await untilLabHas("the Endpoints `kubernetes` have every master", async () => {
+  await waitForLab("the Endpoints `kubernetes` have every master", async () => {
     const addresses = "jsonpath={.subsets[*].addresses[*].ip}";
     const listed = (await ocOn(added, "-n", "default", "get", "endpoints", "kubernetes", "-o", addresses)).split(/\s+/);
     return masters.every((host) => listed.includes(addressOf(host)));
@@ -124,7 +128,7 @@ async function untilClusterHas(added: string, masters: readonly string[]): Promi
 }
 
 /** Adds a new master to the administrator's known_hosts and inventory. */
-function introduceMaster(host: string): void {
+function announceMaster(host: string): void {
   const name = qualifiedName(host);
   appendFileSync(stackFiles.knownHosts, knownHostsText({ [host]: addressOf(host) }));
   const lines = { masters: name, etcd: name, nodes: `${name} openshift_node_group_name='node-config-master'` };
@@ -160,21 +164,21 @@ export async function scaleUpMaster(): Promise<string> {
   );
   const trees = join(stateFolder, added, "trees");
   await writeTrees(trees, hosts, kind);
-  fitTree(join(trees, added), members, own, masterCount);
+  adaptTree(join(trees, added), members, own, masterCount);
   // Append instead of replacing the file, because static pods have it mounted.
   await Promise.all(running.map((host) => runInHost(host, 'echo "$1" >>/etc/hosts', `${address} ${name} ${added}`)));
   writeFileSync(join(trees, added, "etc/hosts"), await runInHost(through, "cat /etc/hosts"));
   saveMastersSoFar(count + 1);
-  introduceMaster(added);
+  announceMaster(added);
 
   await addMember(through, own);
   await startHosts({ [added]: address }, kind.programs, trees);
-  await untilLabHas(`the member of ${added} is healthy`, () => etcdctlOn(added, "endpoint", "health").then(() => true));
+  await waitForLab(`the member of ${added} is healthy`, () => etcdctlOn(added, "endpoint", "health").then(() => true));
   await untilApiIsReady(added);
   for (const host of masters) {
-    const text = await runInHost(host, 'cat "$1"', configOfMaster);
+    const text = await runInHost(host, 'cat "$1"', labMasterConfigPath);
     const scaled = scaledConfig(text, masterCount, (urls) => [...urls, memberUrl(name)]);
-    await runInHost(host, 'printf %s "$2" >"$1"', configOfMaster, scaled);
+    await runInHost(host, 'printf %s "$2" >"$1"', labMasterConfigPath, scaled);
   }
   for (const host of masters) await restartApi(host);
   await untilClusterHas(added, [...masters, added]);

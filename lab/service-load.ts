@@ -49,44 +49,44 @@ function findUnexplained(failures: readonly Failure[], current: readonly Listing
   });
 }
 
-const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
+const pkiFile = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
 
 /**
  * @param through the address of the API through which the Service's endpoints are watched
  * @param every milliseconds between two connections
  */
 export async function startServiceLoad(through: string, every = 100): Promise<{ stop(): Promise<ServiceLoadResult> }> {
-  const common: RequestOptions = { ca: file("ca.crt"), servername: "kubernetes", port: 8443, agent: false };
-  const admin: RequestOptions = { cert: file("admin.crt"), key: file("admin.key") };
+  const common: RequestOptions = { ca: pkiFile("ca.crt"), servername: "kubernetes", port: 8443, agent: false };
+  const admin: RequestOptions = { cert: pkiFile("admin.crt"), key: pkiFile("admin.key") };
   let requests = 0;
   const failures: Failure[] = [];
   const pending = new Set<Promise<void>>();
   let listings: readonly Listing[] = [];
-  let known: () => void = () => undefined;
-  const first = new Promise<void>((resolve) => (known = resolve));
+  let onListed: () => void = () => undefined;
+  const first = new Promise<void>((resolve) => (onListed = resolve));
   let isOver = false;
   let end: () => void = () => undefined;
 
   const watch = (): void => {
     if (isOver) return;
     const path = "/api/v1/namespaces/default/endpoints?watch=true&fieldSelector=metadata.name%3Dkubernetes";
-    const asked = request({ ...common, ...admin, host: through, path }, (answer: IncomingMessage) => {
-      const lines = createInterface({ input: answer });
+    const outgoing = request({ ...common, ...admin, host: through, path }, (response: IncomingMessage) => {
+      const lines = createInterface({ input: response });
       // readline re-emits the errors of its input stream.
       lines.on("error", () => undefined);
       lines.on("line", (line) => {
         const found = addressesIn(line);
         if (found === undefined) return;
         listings = found.map((address) => listings.find((listing) => listing.address === address) ?? { address });
-        known();
+        onListed();
       });
-      answer.on("error", () => undefined);
+      response.on("error", () => undefined);
     });
-    asked.on("error", () => undefined).on("close", () => setTimeout(watch, 50));
-    asked.end();
-    end = () => asked.destroy();
+    outgoing.on("error", () => undefined).on("close", () => setTimeout(watch, 50));
+    outgoing.end();
+    end = () => outgoing.destroy();
   };
-  const ask = (listing: Listing): Promise<void> =>
+  const send = (listing: Listing): Promise<void> =>
     new Promise((resolve) => {
       const host = listing.address;
       const fail = ({ message, code = "" }: { message: string; code?: string }) => {
@@ -94,20 +94,20 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
         failures.push({ listing, isApiDown: apiDownCodes.includes(code), text });
         resolve();
       };
-      const asked = request({ ...common, host, path: "/version", timeout: timeoutSeconds * 1000 }, (answer) => {
-        answer.on("error", fail);
-        answer.on("end", () =>
-          answer.statusCode === 200
+      const outgoing = request({ ...common, host, path: "/version", timeout: timeoutSeconds * 1000 }, (response) => {
+        response.on("error", fail);
+        response.on("end", () =>
+          response.statusCode === 200
             ? resolve()
-            : fail({ message: `HTTP ${answer.statusCode ?? 0}`, code: String(answer.statusCode) }),
+            : fail({ message: `HTTP ${response.statusCode ?? 0}`, code: String(response.statusCode) }),
         );
-        answer.resume();
+        response.resume();
       });
-      asked.on("timeout", () =>
-        asked.destroy(Object.assign(new Error(`no answer within ${timeoutSeconds} s`), { code: "ETIMEDOUT" })),
+      outgoing.on("timeout", () =>
+        outgoing.destroy(Object.assign(new Error(`no answer within ${timeoutSeconds} s`), { code: "ETIMEDOUT" })),
       );
-      asked.on("error", fail);
-      asked.end();
+      outgoing.on("error", fail);
+      outgoing.end();
     });
 
   watch();
@@ -116,7 +116,7 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
     const listing = listings[Math.floor(Math.random() * listings.length)];
     if (listing === undefined || pending.size > 50) return;
     requests += 1;
-    const request = ask(listing).finally(() => pending.delete(request));
+    const request = send(listing).finally(() => pending.delete(request));
     pending.add(request);
   }, every);
   return {

@@ -13,7 +13,7 @@ export const labShapes = [
 export type Shape = (typeof labShapes)[number];
 
 /** @param text a list such as `port-443,short-names`, or "" for the default cluster */
-export const shapesIn = (text: string): Shape[] =>
+export const parseShapes = (text: string): Shape[] =>
   text
     .split(",")
     .filter(Boolean)
@@ -26,10 +26,10 @@ export const shapesIn = (text: string): Shape[] =>
     .toSorted();
 
 /** Returns the hosts that run etcd: all masters, four dedicated hosts, or two masters and one dedicated host. */
-export const etcdHostsFor = (masters: readonly string[], some: readonly Shape[]): string[] => {
-  if (some.includes("etcd-apart")) return ["etcd-0", "etcd-1", "etcd-2", "etcd-3"];
-  return some.includes("etcd-mixed") ? [...masters.slice(0, 2), "etcd-2"] : [...masters];
+export const etcdHostsFor = (masters: readonly string[], shapes: readonly Shape[]): string[] => {
+  if (shapes.includes("etcd-apart")) return ["etcd-0", "etcd-1", "etcd-2", "etcd-3"];
+  return shapes.includes("etcd-mixed") ? [...masters.slice(0, 2), "etcd-2"] : [...masters];
 };
 
 /** Returns the API's port on the masters and the load balancers. */
-export const labApiPort = (some: readonly Shape[]): number => (some.includes("port-443") ? 443 : 8443);
+export const labApiPort = (shapes: readonly Shape[]): number => (shapes.includes("port-443") ? 443 : 8443);

@@ -1,7 +1,7 @@
 /** Simulates kubelets: their Nodes stay Ready, pods that are bound to them run, and deleted pods terminate. */
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type LabPodObject, askLabApi, hasReadyCondition, openLabApi } from "./cluster-api.ts";
+import { type LabPodObject, requestLabApi, hasReadyCondition, openLabApi } from "./cluster-api.ts";
 
 export interface SimulatedNode {
   readonly name: string;
@@ -31,7 +31,7 @@ const readyCondition = (): object => ({
 /** Creates the Node, as a kubelet does at its first start. */
 export async function registerSimulatedNode({ name, address, machineId }: SimulatedNode): Promise<void> {
   const labels = { "kubernetes.io/hostname": name, "node-role.kubernetes.io/compute": "true" };
-  await askLabApi("POST", "/api/v1/nodes", {
+  await requestLabApi("POST", "/api/v1/nodes", {
     metadata: { name, labels: { ...labels, [kubeletLabel]: "simulated" } },
     status: {
       addresses: [
@@ -48,20 +48,20 @@ export async function registerSimulatedNode({ name, address, machineId }: Simula
 
 /** Uses a patch, which fails for a deleted Node and therefore never recreates it. */
 const sendHeartbeat = (node: string): Promise<unknown> =>
-  askLabApi("PATCH", `/api/v1/nodes/${node}/status`, { status: { conditions: [readyCondition()] } });
+  requestLabApi("PATCH", `/api/v1/nodes/${node}/status`, { status: { conditions: [readyCondition()] } });
 
-async function tendPod(pod: LabPodObject): Promise<void> {
+async function syncPod(pod: LabPodObject): Promise<void> {
   const { name, namespace, uid, deletionTimestamp } = pod.metadata;
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
   if (deletionTimestamp !== undefined) {
-    await askLabApi("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } });
+    await requestLabApi("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } });
     return;
   }
   if (hasReadyCondition(pod) || ["Succeeded", "Failed"].includes(pod.status.phase)) return;
   const since = now();
   const running = { ready: true, started: true, restartCount: 0, state: { running: { startedAt: since } } };
   const types = ["Initialized", "ContainersReady", "Ready"];
-  await askLabApi("PATCH", `${path}/status`, {
+  await requestLabApi("PATCH", `${path}/status`, {
     status: {
       phase: "Running",
       startTime: since,
@@ -78,7 +78,7 @@ async function watchPods(nodes: readonly string[], stopped: AbortSignal): Promis
   for await (const line of createInterface({ input: events })) {
     const { type, object } = JSON.parse(line) as { type: string; object: LabPodObject };
     if (["ADDED", "MODIFIED"].includes(type) && nodes.includes(object.spec.nodeName ?? ""))
-      await tendPod(object).catch(() => undefined);
+      await syncPod(object).catch(() => undefined);
   }
 }
 
@@ -91,20 +91,20 @@ export function simulateKubelets(nodes: readonly string[], heartbeatSeconds = 10
   const { signal } = stopping;
   const pause = (milliseconds: number): Promise<void> =>
     sleep(milliseconds, undefined, { signal }).catch(() => undefined);
-  const beat = async (): Promise<void> => {
+  const sendHeartbeats = async (): Promise<void> => {
     // The heartbeats are spread out evenly, so that they share a connection.
     for (let turn = 0; !signal.aborted; turn += 1) {
       void sendHeartbeat(nodes[turn % nodes.length] ?? "").catch(() => undefined);
       await pause((heartbeatSeconds * 1000) / nodes.length);
     }
   };
-  const tend = async (): Promise<void> => {
+  const syncPods = async (): Promise<void> => {
     while (!signal.aborted)
       await watchPods(nodes, signal)
         .catch(() => undefined)
         .then(() => pause(200));
   };
-  const running = Promise.all([beat(), tend()]);
+  const running = Promise.all([sendHeartbeats(), syncPods()]);
   return {
     stop: async (): Promise<void> => {
       stopping.abort();

@@ -127,7 +127,7 @@ const hostNamesWhere = (hosts: LabHosts, wanted: (host: string) => boolean): str
   Object.keys(hosts).filter(wanted);
 
 export function stackConfig(hosts: LabHosts, shape: readonly Shape[] = []): string {
-  const apart = hostNamesWhere(hosts, (host) => host.startsWith("etcd-"));
+  const etcdHosts = hostNamesWhere(hosts, (host) => host.startsWith("etcd-"));
   const line = (host: string, more = "") => {
     const address = hosts[host] ?? "";
     const ssh = sshAddress(address, shape);
@@ -151,7 +151,7 @@ ${hostNamesWhere(hosts, (host) => host.startsWith("node-"))
   .map((host) => line(host))
   .join(
     "",
-  )}${apart.length === 0 ? "" : `  openshift-masters:etcd:\n    hosts:\n${apart.map((host) => `  ${line(host)}`).join("")}`}  openshift-masters:inventory: { path: ${stackFiles.inventory} }
+  )}${etcdHosts.length === 0 ? "" : `  openshift-masters:etcd:\n    hosts:\n${etcdHosts.map((host) => `  ${line(host)}`).join("")}`}  openshift-masters:inventory: { path: ${stackFiles.inventory} }
   openshift-masters:backup:
     directory: /backup
     archive: ${stackFiles.archive}

@@ -1,7 +1,7 @@
 /** Installs fakes of OpenShift SDN, firewalld, SELinux, NetworkManager and other services on running lab hosts. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { runInHost, untilLabHas } from "./hosts.ts";
+import { runInHost, waitForLab } from "./hosts.ts";
 
 export const readStandIn = (name: string): string => readFileSync(join(import.meta.dirname, "stand-ins", name), "utf8");
 
@@ -31,7 +31,7 @@ export async function addSdn(masters: readonly [string, ...string[]]): Promise<v
   );
   await runInHost(masters[0], 'printf %s "$1" | oc apply -f -', readStandIn("sdn.yaml"));
   for (const host of masters)
-    await untilLabHas(`the SDN works on ${host}`, async () => {
+    await waitForLab(`the SDN works on ${host}`, async () => {
       await runInHost(host, "test -s /etc/cni/net.d/80-openshift-network.conf");
       return true;
     });

@@ -33,7 +33,7 @@ export async function startStore(): Promise<Store> {
     stdio: ["ignore", "ignore", "inherit"],
   });
   const ended = new Promise<void>((resolve) => child.once("exit", () => resolve()));
-  await answering(port, () => child.exitCode === null);
+  await waitForHttp(port, () => child.exitCode === null);
   return {
     env: {
       PULUMI_BACKEND_URL: `s3://${bucket}?endpoint=http://127.0.0.1:${port}&region=us-east-1&s3ForcePathStyle=true`,
@@ -50,8 +50,8 @@ export async function startStore(): Promise<Store> {
 }
 
 /** Waits for an HTTP response. A TCP connection is not enough, because a client can connect to its own port. */
-async function answering(port: number, isThere: () => boolean): Promise<void> {
-  while (isThere()) {
+async function waitForHttp(port: number, isRunning: () => boolean): Promise<void> {
+  while (isRunning()) {
     const answer = await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined);
     if (answer !== undefined) return answer.body?.cancel();
     await new Promise((resolve) => setTimeout(resolve, 100));

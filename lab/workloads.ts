@@ -3,9 +3,9 @@ import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { runCommand } from "../tools/command.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { askLabApi, hasReadyCondition, labApiHost, labPkiFile, listLabPods } from "./cluster-api.ts";
+import { requestLabApi, hasReadyCondition, labApiHost, labPkiFile, listLabPods } from "./cluster-api.ts";
 import { buildOutputs, qualifiedName, simulatedNodeHosts, stateFolder } from "./cluster.ts";
-import { untilLabHas } from "./hosts.ts";
+import { waitForLab } from "./hosts.ts";
 import { kubernetesFolder } from "./kubernetes.ts";
 import { kubeletLabel } from "./simulated-nodes.ts";
 
@@ -18,7 +18,7 @@ export const labWorkloads = {
 export type LabWorkload = keyof typeof labWorkloads;
 
 const image = "localhost/lab/web:v1";
-const budgetPath = "/apis/policy/v1/namespaces/shop/poddisruptionbudgets/shop";
+const pdbPath = "/apis/policy/v1/namespaces/shop/poddisruptionbudgets/shop";
 const shopReplicas = 2;
 
 /** Returns the image archive for the router and the application. It is built once per machine. */
@@ -72,14 +72,14 @@ kind: ReplicationController
 metadata:
   name: router-1
   namespace: default
-  labels: { router: router, openshift.io/deployment-config.name: router }
+  labels: { router, openshift.io/deployment-config.name: router }
   annotations: { openshift.io/deployment-config.name: router, openshift.io/deployment.phase: Complete }
 spec:
   replicas: 2
-  selector: { router: router, deploymentconfig: router, deployment: router-1 }
+  selector: { router, deploymentconfig: router, deployment: router-1 }
   template:
     metadata:
-      labels: { router: router, deploymentconfig: router, deployment: router-1 }
+      labels: { router, deploymentconfig: router, deployment: router-1 }
       annotations: { openshift.io/deployment-config.name: router, openshift.io/deployment.name: router-1 }
     spec:
       serviceAccountName: router
@@ -158,7 +158,7 @@ export async function nodesServing(workload: LabWorkload): Promise<string[]> {
 /** Waits until the workload's Ready pods run on exactly these hosts. List a host once for each of its pods. */
 export function untilServedBy(workload: LabWorkload, hosts: readonly string[]): Promise<void> {
   const wanted = hosts.map(qualifiedName).toSorted().join();
-  return untilLabHas(
+  return waitForLab(
     `the pods of ${workload} are Ready on ${hosts.join(", ")}`,
     async () => (await nodesServing(workload)).join() === wanted,
   );
@@ -186,20 +186,20 @@ export async function deployWorkloads(): Promise<void> {
   await allowOneDisruption();
 }
 
-async function setBudget(disruptions: 0 | 1): Promise<void> {
-  interface Budget {
+async function setPdb(disruptions: 0 | 1): Promise<void> {
+  interface PdbObject {
     readonly metadata: { readonly generation: number };
     readonly status: { readonly observedGeneration?: number; readonly disruptionsAllowed: number };
   }
-  await askLabApi("PATCH", budgetPath, { spec: { minAvailable: shopReplicas - disruptions } });
-  await untilLabHas(`the budget shop/shop allows ${disruptions} disruptions`, async () => {
-    const { metadata, status } = await askLabApi<Budget>("GET", budgetPath);
+  await requestLabApi("PATCH", pdbPath, { spec: { minAvailable: shopReplicas - disruptions } });
+  await waitForLab(`the budget shop/shop allows ${disruptions} disruptions`, async () => {
+    const { metadata, status } = await requestLabApi<PdbObject>("GET", pdbPath);
     return status.observedGeneration === metadata.generation && status.disruptionsAllowed === disruptions;
   });
 }
 
 /** Makes the application's PDB allow no disruption, and waits until its status shows that. */
-export const allowNoDisruption = (): Promise<void> => setBudget(0);
+export const allowNoDisruption = (): Promise<void> => setPdb(0);
 
 /** Makes the application's PDB allow one disruption, and waits until its status shows that. */
-export const allowOneDisruption = (): Promise<void> => setBudget(1);
+export const allowOneDisruption = (): Promise<void> => setPdb(1);

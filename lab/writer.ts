@@ -52,14 +52,14 @@ export function startWriter(addresses: readonly string[], clients = 4, pause = 3
           session?.destroy();
           session = undefined;
           turn += 1;
-          await pauseOf(50);
+          await delay(50);
         }
       }
     };
     while (!ended) {
       next += 1;
       await write(String(next).padStart(8, "0"), `value ${next}`);
-      await pauseOf(pause);
+      await delay(pause);
     }
     session?.destroy();
   };
@@ -70,25 +70,25 @@ export function startWriter(addresses: readonly string[], clients = 4, pause = 3
       ended = true;
       const seconds = (Date.now() - started) / 1000;
       await running;
-      const there = await readWrittenKeys(address);
-      const lost = [...acknowledged].flatMap(([key, value]) => (there.get(key) === value ? [] : [key]));
+      const stored = await readWrittenKeys(address);
+      const lost = [...acknowledged].flatMap(([key, value]) => (stored.get(key) === value ? [] : [key]));
       return { acknowledged: acknowledged.size, lost, ...seen, perSecond: acknowledged.size / seconds };
     },
   };
 }
 
-const pauseOf = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
+const delay = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
 /** Reads all written keys page by page, because the size of a response is limited. */
 async function readWrittenKeys(address: string): Promise<Map<string, string>> {
   const session = connectToEtcd(address);
   const page = 2000;
-  const there = new Map<string, string>();
+  const stored = new Map<string, string>();
   try {
     for (let from = prefix; ;) {
       const rows = await readKeys(session, from, prefix.replace(/\/$/, "0"), page);
-      for (const [key, value] of rows) there.set(key.slice(prefix.length), value);
-      if (rows.length < page) return there;
+      for (const [key, value] of rows) stored.set(key.slice(prefix.length), value);
+      if (rows.length < page) return stored;
       from = `${rows.at(-1)?.[0] ?? ""}\0`;
     }
   } finally {
@@ -96,6 +96,6 @@ async function readWrittenKeys(address: string): Promise<Map<string, string>> {
   }
 }
 
-export const writtenInWords = (written: WriteResult): string =>
+export const describeWrites = (written: WriteResult): string =>
   `${written.acknowledged} writes acknowledged (${written.perSecond.toFixed(0)}/s), ${written.lost.length} lost, ` +
   `${written.failed} tries failed and were made again, slowest ${written.slowest} ms`;

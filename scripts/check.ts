@@ -49,14 +49,14 @@ async function checkScripts(): Promise<void> {
   }
 }
 
-const checkedFolder = fileURLToPath(new URL("..", import.meta.url));
+const projectRoot = fileURLToPath(new URL("..", import.meta.url));
 
 /** Runs all checks in parallel, and prints the duration and findings of each. Returns false if any check fails. */
 export async function runChecks(fix = false): Promise<boolean> {
   /** @param script a path inside node_modules */
   const tool = (script: string, ...args: string[]) =>
-    runCommand("nice", [process.execPath, join(checkedFolder, "node_modules", script), ...args], {
-      cwd: checkedFolder,
+    runCommand("nice", [process.execPath, join(projectRoot, "node_modules", script), ...args], {
+      cwd: projectRoot,
     });
   const passed = await Promise.all([
     checkPasses("types", tool("typescript/bin/tsc", "--pretty", "false")),

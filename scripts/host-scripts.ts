@@ -1,28 +1,32 @@
 /** Every script that the program generates for hosts, with sample values, to be checked by shellcheck, dash and bash. */
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
-import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/backup/restore/script.ts";
+import { cleanUpScript, linksScript, statFilesScript, restoreScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
-import { budgetProbe } from "../providers/cluster/api/disruption-budgets.ts";
-import { deletionScript, evictScript } from "../providers/cluster/api/drain-script.ts";
+import { pdbProbe } from "../providers/cluster/api/disruption-budgets.ts";
+import { deletePodsScript, evictScript } from "../providers/cluster/api/drain-script.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
-import { endpointScript, leaseScript } from "../providers/cluster/api/endpoint-scripts.ts";
+import { removeEndpointScript, deleteLeaseScript } from "../providers/cluster/api/endpoint-scripts.ts";
 import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
-import { proofProbe } from "../providers/cluster/api/progress.ts";
+import { verificationProbe } from "../providers/cluster/api/progress.ts";
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
 import { serverProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
-import { masterContent, prepareScript, streamScript } from "../providers/cluster/archive/script.ts";
 import {
-  discardScript,
+  masterArchiveContent,
+  prepareArchiveScript,
+  streamArchiveScript,
+} from "../providers/cluster/archive/script.ts";
+import {
+  discardBackupScript,
   listBackupsScript,
   removeBackupsScript,
-  sealScript,
-  verifyScript,
+  finalizeBackupScript,
+  verifyBackupScript,
 } from "../providers/cluster/archive/shell.ts";
 import { destroyFilesScript } from "../providers/cluster/credentials/destroy-script.ts";
 import { credentialsScript, hashedFilesScript } from "../providers/cluster/credentials/facts.ts";
 import {
   missingFilesScript,
-  putBackInHomeScript,
+  restoreInHomeScript,
   usableHomesScript,
 } from "../providers/cluster/credentials/restore-scripts.ts";
 import { credentialTable } from "../providers/cluster/credentials/table.ts";
@@ -30,30 +34,35 @@ import {
   apiStartScript,
   etcdStartScript,
   memoryUsedScript,
-  namesScript,
-  programTrialScript,
-  publishedAuthoritiesScript,
+  writeHostsFileScript,
+  programVersionScript,
+  publishedCasScript,
   snapshotRestoreScript,
   unpackScript,
 } from "../providers/cluster/drill/boot-scripts.ts";
 import { objectsProbe } from "../providers/cluster/drill/objects.ts";
 import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
-import { opennessProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
+import { isolationProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
 import { etcdBinariesScript } from "../providers/cluster/etcd/binaries.ts";
 import { surveyScript } from "../providers/cluster/etcd/member-survey.ts";
 import { setAsideScript } from "../providers/cluster/etcd/shell.ts";
 import { snapshotScript, v2BackupScript } from "../providers/cluster/etcd/snapshot-script.ts";
-import { rehearsalScript } from "../providers/cluster/etcd/test-restore-script.ts";
-import { restartAloneScript } from "../providers/cluster/flannel-restart.ts";
+import { testRestoreScript } from "../providers/cluster/etcd/test-restore-script.ts";
+import { flannelRestartScript } from "../providers/cluster/flannel-restart.ts";
 import { balancerProbe } from "../providers/cluster/haproxy/probe.ts";
-import { drainScript, proofScript, reloadScript, tellScript } from "../providers/cluster/haproxy/scripts.ts";
+import {
+  drainScript,
+  verifyBalancerScript,
+  reloadScript,
+  runtimeCommandsScript,
+} from "../providers/cluster/haproxy/scripts.ts";
 import {
   hostCertificatesProbe,
   pendingRequestsProbe,
   secretCertificatesProbe,
 } from "../providers/cluster/host/certificates.ts";
 import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
-import { keptProbe, keptTextsProbe } from "../providers/cluster/host/kept-copies.ts";
+import { newestCopiesProbe, keptTextsProbe } from "../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
 import { identityProbe } from "../providers/cluster/host/probe.ts";
 import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
@@ -63,27 +72,32 @@ import { ansibleVariablesScript } from "../providers/cluster/inventory/variables
 import { variableFilesProbe } from "../providers/cluster/inventory/variables/files.ts";
 import { clusterLeftoversScript } from "../providers/cluster/leftovers/cluster.ts";
 import { hostLeftoversScript } from "../providers/cluster/leftovers/host-files.ts";
-import { packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "../providers/cluster/master/ca-transfer.ts";
-import { backOffsScript, lastWordsScript } from "../providers/cluster/master/crash-log.ts";
+import {
+  packCaShell,
+  installEtcdCaShell,
+  installFolderShell,
+  installSerialShell,
+} from "../providers/cluster/master/ca-transfer.ts";
+import { backOffsScript, apiLogTailScript } from "../providers/cluster/master/crash-log.ts";
 import { firstStartCommands, firstStartScript } from "../providers/cluster/master/first-start.ts";
 import { digestsProbe, nodeImagesProbe } from "../providers/cluster/master/images.ts";
-import { machineProbe } from "../providers/cluster/master/prerequisites.ts";
+import { prerequisitesProbe } from "../providers/cluster/master/prerequisites.ts";
 import { masterProbe, nodeProbe } from "../providers/cluster/master/probe.ts";
 import { profileProbe } from "../providers/cluster/master/profile.ts";
-import { backupPlace } from "../providers/formats/backup-names.ts";
+import { backupLocation } from "../providers/formats/backup-names.ts";
 import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
-import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
+import { clearLockScript, inspectLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { knockScript, resolveScript } from "../providers/resources/master-return/new-machine/apply-first-start.ts";
+import { portCheckScript, resolveScript } from "../providers/resources/master-return/new-machine/apply-first-start.ts";
 
 const sampleRun = { directory: "/backup", run: "120000-abcdef", date: "20260101" };
 const sampleHash = "a".repeat(64);
 const sampleHost = "master-3.example.com";
 const endpoint = "https://192.0.2.1:2379";
 const api = "192.0.2.9:8443";
-const delivered = { members: ["ca"], root: "etc/etcd", gzip: true, digest: sampleHash, run: sampleRun.run };
-const sampleWords = [hostPatterns(sampleHost, "192.0.2.4", {})];
+const sampleArchive = { members: ["ca"], root: "etc/etcd", gzip: true, digest: sampleHash, run: sampleRun.run };
+const samplePatterns = [hostPatterns(sampleHost, "192.0.2.4", {})];
 const file = { path: "/etc/ansible/hosts", text: "[masters]\n", sha256: sampleHash };
 
 const sampleKeptFile = { ...file, kept: ["hosts.before-120000-abcdef.orig"] };
@@ -124,7 +138,7 @@ export const hostScripts = (): Record<string, string> => ({
     address: "192.0.2.5",
     names: [sampleHost],
   }),
-  budgetProbe: budgetProbe([sampleHost], true),
+  pdbProbe: pdbProbe([sampleHost], true),
   recordEndScript: recordEndScript(["20260101-120000-abcdef-123456"]),
   surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
@@ -141,15 +155,15 @@ export const hostScripts = (): Record<string, string> => ({
   hostCertificatesProbe: hostCertificatesProbe(["/a.crt"]),
   secretCertificatesProbe: secretCertificatesProbe(),
   pendingRequestsProbe: pendingRequestsProbe(),
-  clusterLeftoversScript: clusterLeftoversScript(sampleWords),
+  clusterLeftoversScript: clusterLeftoversScript(samplePatterns),
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),
-  deletionScript: deletionScript(sampleHost, "default", [{ name: "pod", uid: "uid" }]),
+  deletePodsScript: deletePodsScript(sampleHost, "default", [{ name: "pod", uid: "uid" }]),
   destroyFilesScript: destroyFilesScript("a".repeat(32), [
     { path: "/etc/origin/master/ca.key", sha256: sampleHash },
     { path: `/${kubeconfig.path}`, sha256: sampleHash, inUserHome: true },
   ]),
-  discardScript: discardScript(backupPlace("master", sampleHost, sampleRun)),
+  discardBackupScript: discardBackupScript(backupLocation("master", sampleHost, sampleRun)),
   drainScript: drainScript({
     socket: "/run/haproxy.sock",
     peers: [api],
@@ -165,31 +179,31 @@ export const hostScripts = (): Record<string, string> => ({
   hashedFilesScript: hashedFilesScript(credentialTable(sampleHost, "/backup")),
   missingFilesScript: missingFilesScript(),
   usableHomesScript: usableHomesScript([kubeconfig]),
-  putBackInHomeScript: putBackInHomeScript(kubeconfig),
+  restoreInHomeScript: restoreInHomeScript(kubeconfig),
   identityProbe,
   ansibleVariablesScript: ansibleVariablesScript(file.path, "."),
   variableFilesProbe: `beside=/etc/ansible${variableFilesProbe}`,
   inventoryProbe: inventoryProbe(file.path, sampleHost),
   journalScript: journalScript(["a line"], "mark"),
-  knockScript: knockScript("192.168.55.21", [8443, 2380]),
+  portCheckScript: portCheckScript("192.168.55.21", [8443, 2380]),
   linksScript: linksScript(""),
-  machineProbe: machineProbe(["localhost/lab/pod:v1"]),
+  prerequisitesProbe: prerequisitesProbe(["localhost/lab/pod:v1"]),
   digestsProbe: digestsProbe(["localhost/lab/pod:v1"]),
   nodeImagesProbe: nodeImagesProbe(),
   firstStartScript: firstStartScript(firstStartCommands(true)),
   resolveScript: resolveScript(5),
-  keptProbe: keptProbe(["/etc/haproxy/haproxy.cfg"]),
+  newestCopiesProbe: newestCopiesProbe(["/etc/haproxy/haproxy.cfg"]),
   keptTextsProbe: keptTextsProbe(["/etc/haproxy/haproxy.cfg"], "master-3"),
-  lastWordsScript,
+  apiLogTailScript: apiLogTailScript,
   leasesProbe: leasesProbe(),
-  lookAtLockScript,
+  inspectLockScript: inspectLockScript,
   etcdBinariesScript,
-  lookScript: lookScript(""),
+  statFilesScript: statFilesScript(""),
   masterProbe: masterProbe({ address: "192.0.2.1", backupDirectory: "/backup" }),
   nodeProbe: nodeProbe(),
-  packAuthority: packAuthority("/etc/etcd", ["ca"]),
-  prepareScript: prepareScript(backupPlace("master", sampleHost, sampleRun), masterContent),
-  proofScript: proofScript({
+  packCaShell: packCaShell("/etc/etcd", ["ca"]),
+  prepareArchiveScript: prepareArchiveScript(backupLocation("master", sampleHost, sampleRun), masterArchiveContent),
+  verifyBalancerScript: verifyBalancerScript({
     service: "haproxy",
     api: "openshift.example.com:443",
     address: "192.0.2.5",
@@ -199,13 +213,13 @@ export const hostScripts = (): Record<string, string> => ({
     seconds: 30,
     first: { script: reloadScript("haproxy", false), reloads: true },
   }),
-  proofProbe: proofProbe(),
-  putBackScript: putBackScript(
+  verificationProbe: verificationProbe(),
+  restoreScript: restoreScript(
     { root: "", folder: "/backup/master-3", run: sampleRun.run, changes: [], compressed: true },
     { bytes: 1, sha256: sampleHash, kib: 3 },
   ),
   readJournalScript: readJournalScript(sampleRun.run, 1000),
-  rehearsalScript: rehearsalScript({
+  testRestoreScript: testRestoreScript({
     bytes: 1000,
     sha256: sampleHash,
     revision: "12",
@@ -224,28 +238,28 @@ export const hostScripts = (): Record<string, string> => ({
     validation: "true",
     remove: ["/etc/a.before-110000-abcdef"],
   }),
-  restartAloneScript: restartAloneScript(["docker.service"]),
-  sealScript: sealScript(backupPlace("master", sampleHost, sampleRun)),
+  flannelRestartScript: flannelRestartScript(["docker.service"]),
+  finalizeBackupScript: finalizeBackupScript(backupLocation("master", sampleHost, sampleRun)),
   listBackupsScript: listBackupsScript(`/backup/${sampleHost}`),
-  removeBackupsScript: removeBackupsScript([backupPlace("master", sampleHost, sampleRun).path]),
+  removeBackupsScript: removeBackupsScript([backupLocation("master", sampleHost, sampleRun).path]),
   setAsideScript: setAsideScript({ from: "/var/lib/etcd/member", to: "/var/lib/etcd/old", manifest: "/etc/etcd.yaml" }),
-  snapshotScript: snapshotScript(backupPlace("etcd-snapshot", sampleHost, sampleRun), {
+  snapshotScript: snapshotScript(backupLocation("etcd-snapshot", sampleHost, sampleRun), {
     via: "host",
     endpoint,
     run: sampleRun.run,
   }),
-  streamScript: streamScript(backupPlace("master", sampleHost, sampleRun), "tar.gz"),
+  streamArchiveScript: streamArchiveScript(backupLocation("master", sampleHost, sampleRun), "tar.gz"),
   backOffsScript: backOffsScript(1),
   hostsFileScript: hostsFileScript(),
-  hostLeftoversScript: hostLeftoversScript(sampleWords),
-  clearUpScript: clearUpScript({ root: "", folder: "/backup/master-3", run: sampleRun.run }),
-  takeEtcdAuthority: takeEtcdAuthority({ ...delivered, folder: "/etc/etcd" }),
-  takeFolder: takeFolder({ ...delivered, folder: "/etc/origin", name: "logging" }),
+  hostLeftoversScript: hostLeftoversScript(samplePatterns),
+  cleanUpScript: cleanUpScript({ root: "", folder: "/backup/master-3", run: sampleRun.run }),
+  installEtcdCaShell: installEtcdCaShell({ ...sampleArchive, folder: "/etc/etcd" }),
+  installFolderShell: installFolderShell({ ...sampleArchive, folder: "/etc/origin", name: "logging" }),
   takeLockScript: takeLockScript("an owner"),
-  takeSerial: takeSerial({ ...delivered, folder: "/etc/origin/master" }),
-  tellScript: tellScript("/run/haproxy.sock", ["show info"]),
-  v2BackupScript: v2BackupScript(backupPlace("etcd-v2", sampleHost, sampleRun), { via: "host", run: sampleRun.run }),
-  verifyScript: verifyScript(backupPlace("master", sampleHost, sampleRun)),
+  installSerialShell: installSerialShell({ ...sampleArchive, folder: "/etc/origin/master" }),
+  runtimeCommandsScript: runtimeCommandsScript("/run/haproxy.sock", ["show info"]),
+  v2BackupScript: v2BackupScript(backupLocation("etcd-v2", sampleHost, sampleRun), { via: "host", run: sampleRun.run }),
+  verifyBackupScript: verifyBackupScript(backupLocation("master", sampleHost, sampleRun)),
   capacityProbe: capacityProbe(),
   workloadProbe: workloadProbe(["default", "demo"]),
   volumeProbe: volumeProbe(),
@@ -253,18 +267,18 @@ export const hostScripts = (): Record<string, string> => ({
     serverProbe([{ servers: [{ protocol: "NFS", host: "nfs.example.com" }], glusterEndpoints: ["demo/gluster"] }]) ??
     "",
   egressProbe: egressProbe(),
-  endpointScript: endpointScript("192.0.2.4"),
-  leaseScript: leaseScript("192.0.2.1", "192.0.2.4"),
+  removeEndpointScript: removeEndpointScript("192.0.2.4"),
+  deleteLeaseScript: deleteLeaseScript("192.0.2.1", "192.0.2.4"),
   sandboxScript: sandboxScript({ bytes: 1000, addresses: ["192.0.2.1"], programs: { oc: "/usr/bin/oc" } }),
-  opennessProbe,
+  isolationProbe: isolationProbe,
   programProbe: programProbe("openshift"),
   programCopyScript: programCopyScript("oc"),
-  programTrialScript: programTrialScript("etcd"),
+  programVersionScript: programVersionScript("etcd"),
   unpackScript: unpackScript(1000, true, ["/etc/etcd"]),
-  namesScript: namesScript("127.0.0.1 localhost\n"),
+  writeHostsFileScript: writeHostsFileScript("127.0.0.1 localhost\n"),
   snapshotRestoreScript: snapshotRestoreScript(bootedMember, 1000),
   etcdStartScript: etcdStartScript(bootedMaster, bootedMember, endpoint, 60),
-  publishedAuthoritiesScript: publishedAuthoritiesScript(bootedMaster, endpoint),
+  publishedCasScript: publishedCasScript(bootedMaster, endpoint),
   apiStartScript: apiStartScript(bootedMaster, 60),
   objectsProbe: objectsProbe(bootedMaster.server),
   memoryUsedScript,

@@ -9,7 +9,7 @@ import { runCommand } from "../tools/command.ts";
 import { main, withProgress } from "../tools/say.ts";
 
 const root = join(import.meta.dirname, "..");
-const git = (...words: readonly string[]): Promise<string> => runCommand("git", ["-C", root, ...words]);
+const git = (...args: readonly string[]): Promise<string> => runCommand("git", ["-C", root, ...args]);
 
 await main(async () => {
   const version = packageVersion(root);

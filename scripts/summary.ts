@@ -17,15 +17,15 @@ export interface DemoResult {
 }
 
 export function demoSummary({ before, after, archive, state, took }: DemoResult): string {
-  const later = mentionTexts(after);
+  const afterTexts = mentionTexts(after);
   const parts: [string, readonly string[]][] = [
-    ...Object.entries(mentionTexts(before)).flatMap(([what, text]): [string, string[]][] => [
-      [`${what} before`, printableLines(text)],
-      [`${what} after`, printableLines(later[what] ?? "")],
+    ...Object.entries(mentionTexts(before)).flatMap(([label, text]): [string, string[]][] => [
+      [`${label} before`, printableLines(text)],
+      [`${label} after`, printableLines(afterTexts[label] ?? "")],
     ]),
     ["the inventory", [patchBetween("hosts", before.inventory, after.inventory)]],
     [`backups, off the hosts, in ${archive}`, listBackups(archive)],
-    ["what it took", [...Object.entries(took).map(([what, time]) => `${what}: ${time}`), ...sizeOf(state)]],
+    ["what it took", [...Object.entries(took).map(([label, time]) => `${label}: ${time}`), ...stateSizeLines(state)]],
   ];
   return parts.map(([title, lines]) => `\n== ${title}\n${lines.length > 0 ? lines.join("\n") : "none"}\n`).join("");
 }
@@ -45,18 +45,18 @@ export const patchBetween = (name: string, before: string, after: string): strin
   createTwoFilesPatch(name, name, before, after, "before", "after", { context: 1 });
 
 function listBackups(archive: string): string[] {
-  const there = statSync(archive, { throwIfNoEntry: false }) && readdirSync(archive, { withFileTypes: true });
-  return (there ?? [])
+  const entries = statSync(archive, { throwIfNoEntry: false }) && readdirSync(archive, { withFileTypes: true });
+  return (entries ?? [])
     .sort(
       (entry, other) => Number(other.isDirectory()) - Number(entry.isDirectory()) || (entry.name < other.name ? -1 : 1),
     )
     .map((entry) => {
       const path = join(archive, entry.name);
-      return `${entry.name}: ${entry.isDirectory() ? `${readdirSync(path).length} files` : inKiB(path)}`;
+      return `${entry.name}: ${entry.isDirectory() ? `${readdirSync(path).length} files` : formatKiB(path)}`;
     });
 }
 
-const sizeOf = (state: string): string[] =>
-  statSync(state, { throwIfNoEntry: false }) === undefined ? [] : [`state: ${inKiB(state)}`];
+const stateSizeLines = (state: string): string[] =>
+  statSync(state, { throwIfNoEntry: false }) === undefined ? [] : [`state: ${formatKiB(state)}`];
 
-const inKiB = (path: string): string => `${Math.ceil(statSync(path).size / 1024)} KiB`;
+const formatKiB = (path: string): string => `${Math.ceil(statSync(path).size / 1024)} KiB`;

@@ -73,12 +73,12 @@ function listStories(): number {
 await main(async () => {
   const { values, positionals } = parseOptions();
   if (values.list === true) return listStories();
-  const isNamed = positionals.length > 0;
+  const hasArguments = positionals.length > 0;
   const isAll = values.all === true;
-  const byDefault = isAll ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
-  const files = isNamed ? selectLabTests(positionals) : byDefault;
+  const defaultFiles = isAll ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
+  const files = hasArguments ? selectLabTests(positionals) : defaultFiles;
   // A story that is given as an argument runs in full, including its optional parts.
-  if (isAll || isNamed) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
+  if (isAll || hasArguments) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
   if (values.programs !== undefined) {
     const folder = resolve(process.env["INIT_CWD"] ?? ".", values.programs);
     programsIn(folder);
@@ -86,14 +86,14 @@ await main(async () => {
   }
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
   // The lab for the first story is prepared now, while the Pulumi CLI may still be compiling.
-  await buildLab("3.2.32", async (etcd) => (isNamed ? undefined : prepareLab({ masters: 5, etcd })));
-  const isWhole = isAll && !isNamed;
-  const passed = [!isWhole || (await runQuickTests({ files: testFilesOf("quick") }))];
+  await buildLab("3.2.32", async (etcd) => (hasArguments ? undefined : prepareLab({ masters: 5, etcd })));
+  const isFullRun = isAll && !hasArguments;
+  const passed = [!isFullRun || (await runQuickTests({ files: testFilesOf("quick") }))];
   try {
     // The checks run together with the local tests, at a lower priority (`nice`). They do not run with the lab tests,
     // because `nice` has no effect against the lab's hosts, which are in other control groups.
     const [local, ...onLab] = stages;
-    const checks = isWhole || values.check === true ? [runChecks()] : [];
+    const checks = isFullRun || values.check === true ? [runChecks()] : [];
     passed.push(...(await Promise.all([...checks, runStage(local, files)])));
     for (const stage of onLab) passed.push(await runStage(stage, files));
     return passed.every(Boolean) ? 0 : 1;

@@ -1,5 +1,5 @@
 /** The stack configuration in a mutable form, which test scenarios ("stories") edit between runs. */
-import type { GivenSettings } from "../providers/formats/settings.ts";
+import type { SettingsInput } from "../providers/formats/settings.ts";
 import type { Cluster } from "./model/cluster.ts";
 import type { Machine } from "./model/machine.ts";
 
@@ -11,7 +11,7 @@ export interface HostEntry {
 
 export type HostEntries = Record<string, HostEntry>;
 
-export interface StackConfig extends Omit<Partial<GivenSettings>, "masters" | "nodes" | "loadBalancers" | "etcd"> {
+export interface StackConfig extends Omit<Partial<SettingsInput>, "masters" | "nodes" | "loadBalancers" | "etcd"> {
   masters: HostEntries;
   nodes: HostEntries;
   loadBalancers: HostEntries;
@@ -22,7 +22,7 @@ export interface StackConfig extends Omit<Partial<GivenSettings>, "masters" | "n
 export const hostLists = ["masters", "nodes", "etcd", "loadBalancers"] as const;
 export type HostList = (typeof hostLists)[number];
 
-export const linesOf = (config: StackConfig, list: HostList): HostEntries =>
+export const hostEntriesOf = (config: StackConfig, list: HostList): HostEntries =>
   list === "etcd" ? config.etcd.hosts : config[list];
 
 /** Returns the configuration lists in which an administrator would declare the machine. */
@@ -51,7 +51,7 @@ export function configFor(cluster: Cluster): StackConfig {
     acknowledge: [],
   };
   for (const machine of cluster.machines)
-    for (const list of listsFor(machine)) linesOf(config, list)[machine.name] = { address: machine.address };
+    for (const list of listsFor(machine)) hostEntriesOf(config, list)[machine.name] = { address: machine.address };
   return config;
 }
 

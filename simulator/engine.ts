@@ -6,7 +6,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import {
   type DeclaredResource,
   declaredResources,
-  waitingOrder,
+  resourceDependencies,
 } from "../providers/engine/lifecycle/declared-resources.ts";
 import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
 import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
@@ -65,7 +65,7 @@ export interface PassResult {
 type Provider = Required<pulumi.dynamic.ResourceProvider<Inputs, Outputs>>;
 
 /** Copies a value through JSON, because that is how properties pass between the engine and a provider. */
-const transferred = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
+const viaJson = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 
 const labelOf = ({ kind, inputs }: DeclaredResource<ResourceKind>): string => resourceLabel(kind, inputs);
 
@@ -87,19 +87,19 @@ export async function refreshState(state: StackState, driver: Driver, plansDrift
     const stored = resources[labelOf(resource)];
     if (stored === undefined) continue;
     const provider = engineProvider(resource.kind, () => session) as Provider;
-    const { props = {} } = await provider.read("id", transferred(stored.outputs));
+    const { props = {} } = await provider.read("id", viaJson(stored.outputs));
     // The engine diffs the refreshed state against the old inputs, but only to display the result.
-    await provider.diff("id", transferred(props), transferred(stored.inputs));
-    resources[labelOf(resource)] = { inputs: stored.inputs, outputs: transferred(props) };
+    await provider.diff("id", viaJson(props), viaJson(stored.inputs));
+    resources[labelOf(resource)] = { inputs: stored.inputs, outputs: viaJson(props) };
   }
   await session.close();
   return { ...state, resources };
 }
 
 /** Groups the resources into waves. The resources of one wave can run in parallel. */
-function inWaves(settings: Settings): DeclaredResource<ResourceKind>[][] {
+function groupIntoWaves(settings: Settings): DeclaredResource<ResourceKind>[][] {
   const depth = new Map<string, number>();
-  for (const [label, earlier] of waitingOrder(retirementChain, settings))
+  for (const [label, earlier] of resourceDependencies(retirementChain, settings))
     depth.set(label, Math.max(-1, ...earlier.map((other) => depth.get(other) ?? 0)) + 1);
   const waves: DeclaredResource<ResourceKind>[][] = [];
   for (const resource of declaredResources(retirementChain, settings))
@@ -131,13 +131,13 @@ class Pass {
     if (isKilled() || targets?.includes(label) === false) return;
     const provider = engineProvider(resource.kind, () => this.#session) as Provider;
     const stored = this.resources[label];
-    const news = transferred({ ...resource.inputs, __preview: isPreview });
-    const checked = await provider.check(transferred(stored?.inputs ?? {}), news);
+    const news = viaJson({ ...resource.inputs, __preview: isPreview });
+    const checked = await provider.check(viaJson(stored?.inputs ?? {}), news);
     if (checked.failures !== undefined) {
       this.refusal ||= checked.failures.map(({ reason }) => reason).join("\n");
       return;
     }
-    const inputs = transferred(checked.inputs ?? {});
+    const inputs = viaJson(checked.inputs ?? {});
     if (stored !== undefined && (await provider.diff("id", stored.outputs, inputs)).changes !== true) {
       this.resources[label] = { inputs, outputs: stored.outputs };
       return;
@@ -150,15 +150,15 @@ class Pass {
     const olds = this.resources[label]?.outputs;
     let outputs: unknown;
     try {
-      const news = transferred(inputs);
-      outputs = (olds ? await provider.update("id", transferred(olds), news) : await provider.create(news)).outs;
+      const news = viaJson(inputs);
+      outputs = (olds ? await provider.update("id", viaJson(olds), news) : await provider.create(news)).outs;
     } catch (error) {
       this.error ||= `${label}: ${messageOf(error)}`;
       outputs = error instanceof Error && "properties" in error ? error.properties : undefined;
     }
     // A killed engine does not save the state of the resource that it was updating.
     if (outputs !== undefined && !this.#options.isKilled())
-      this.resources[label] = { inputs, outputs: transferred(outputs as Outputs) };
+      this.resources[label] = { inputs, outputs: viaJson(outputs as Outputs) };
   }
 }
 
@@ -171,7 +171,7 @@ export async function runPass(
 ): Promise<PassResult> {
   const { session, pages } = openSession(settings, driver, options.refresh !== false);
   const pass = new Pass(session, state, options);
-  const waves = inWaves(settings);
+  const waves = groupIntoWaves(settings);
   for (const wave of waves) {
     if (pass.hasStopped) break;
     for (const resource of options.reversed === true ? wave.toReversed() : wave) await pass.register(resource);
@@ -179,8 +179,8 @@ export async function runPass(
   await session.close();
   // Resources that are no longer declared are deleted last.
   const declared = waves.flat().map(labelOf);
-  const isWhole = !pass.hasStopped && options.targets === undefined;
-  const resources = filterKeys(pass.resources, (label) => !isWhole || declared.includes(label));
+  const isFullRun = !pass.hasStopped && options.targets === undefined;
+  const resources = filterKeys(pass.resources, (label) => !isFullRun || declared.includes(label));
   return {
     state: { resources, settings },
     page: pages.text,

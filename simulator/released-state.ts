@@ -27,12 +27,12 @@ export const withoutProperties = (state: StackState, keys: readonly string[]): S
 
 function keysOfFormat2(ledger: Ledger): Properties {
   const [masters, retired] = [operationsOn(ledger, "master"), removalsOn(ledger, "master")];
-  const unfinished = <T extends Operation>(some: Readonly<Record<string, T>>): Record<string, T> =>
-    filterKeys(some, (_name, operation) => isUnfinished(operation));
+  const unfinished = <T extends Operation>(operations: Readonly<Record<string, T>>): Record<string, T> =>
+    filterKeys(operations, (_name, operation) => isUnfinished(operation));
   const returns = mapValues(masters, (operation) => (isReturn(operation) ? operation : undefined));
   const adoptions = filterKeys(masters, (name) => !(name in retired || name in returns));
   const nodes = operationsOn(ledger, "node");
-  const isJudge = Object.keys(fieldOf(ledger, "identity")).length > 0;
+  const isPreflight = Object.keys(fieldOf(ledger, "identity")).length > 0;
   const ofPreflight = {
     known: mapValues(fieldOf(ledger, "identity"), (identity, name) => {
       const { left, marks } = retired[name] ?? {};
@@ -51,7 +51,7 @@ function keysOfFormat2(ledger: Ledger): Properties {
     knownNodes: filterKeys(fieldOf(ledger, "node"), (name) => !(name in nodes)),
   };
   return {
-    ...(isJudge && ofPreflight),
+    ...(isPreflight && ofPreflight),
     called: fieldOf(ledger, "names"),
     logIns: fieldOf(ledger, "logIn"),
     retired: addressesOf(retired),

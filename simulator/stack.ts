@@ -9,7 +9,15 @@ import type { Step } from "../providers/engine/model/step.ts";
 import { type Settings, checkSettings } from "../providers/formats/settings.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
-import { type HostEntry, type HostList, type StackConfig, configFor, hostLists, linesOf, listsFor } from "./config.ts";
+import {
+  type HostEntry,
+  type HostList,
+  type StackConfig,
+  configFor,
+  hostLists,
+  hostEntriesOf,
+  listsFor,
+} from "./config.ts";
 import { changesCluster, describeStep } from "./describe.ts";
 import { simulatedDriver } from "./driver/driver.ts";
 import { type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
@@ -70,10 +78,10 @@ const refusedRun = (reason: Refusal): Run => ({
 });
 
 /** Checks invariant 4: every step that ran must have been shown in the preview. */
-function unshownSteps(steps: readonly Step[], shown: readonly Step[]): Violation[] {
-  const planned = new Set(shown.map(describeStep));
+function unplannedSteps(steps: readonly Step[], preview: readonly Step[]): Violation[] {
+  const planned = new Set(preview.map(describeStep));
   return steps
-    .filter((step) => !planned.has(describeStep(step)) && !isRestOfShownStep(step, shown))
+    .filter((step) => !planned.has(describeStep(step)) && !isRestOfShownStep(step, preview))
     .map((step) => ({ invariant: 4, kind: `${step.do} was not in the plan`, detail: describeStep(step) }));
 }
 
@@ -89,8 +97,8 @@ export class Stack {
   }
 
   /** Creates a cluster and a stack that declares all its hosts, and runs the stack's first `up`. */
-  static async adopt(shape: ClusterShape = {}, more: Partial<StackConfig> = {}): Promise<Stack> {
-    const stack = new Stack(installCluster(shape)).configure(more);
+  static async adopt(shape: ClusterShape = {}, overrides: Partial<StackConfig> = {}): Promise<Stack> {
+    const stack = new Stack(installCluster(shape)).configure(overrides);
     await stack.mustUp({ skipPreview: true });
     return stack;
   }
@@ -103,24 +111,24 @@ export class Stack {
     return copy;
   }
 
-  configure(more: Partial<StackConfig>): this {
-    this.config = { ...this.config, ...structuredClone(more) };
+  configure(overrides: Partial<StackConfig>): this {
+    this.config = { ...this.config, ...structuredClone(overrides) };
     return this;
   }
 
   /** Deletes a host's configuration entry. @param list by default, every list that contains the name */
   deleteLine(name: string, list?: HostList): this {
     for (const each of list === undefined ? hostLists : [list])
-      Reflect.deleteProperty(linesOf(this.config, each), name);
+      Reflect.deleteProperty(hostEntriesOf(this.config, each), name);
     return this;
   }
 
   /** Adds or replaces a host's configuration entry. @param list by default, the list that fits the machine */
-  putLine(name: string, more: Partial<HostEntry> = {}, list?: HostList): this {
+  putLine(name: string, overrides: Partial<HostEntry> = {}, list?: HostList): this {
     const machine = this.cluster.findMachine(name);
     const [fitting = "masters"] = machine === undefined ? [] : listsFor(machine);
-    const { address = this.cluster.machine(name).address } = more;
-    linesOf(this.config, list ?? fitting)[name] = { ...more, address };
+    const { address = this.cluster.machine(name).address } = overrides;
+    hostEntriesOf(this.config, list ?? fitting)[name] = { ...overrides, address };
     return this;
   }
 
@@ -204,25 +212,25 @@ export class Stack {
     const state = options.refresh === false ? this.state : await refreshState(this.state, driver, true);
     const pass = (isPreview: boolean): Promise<PassResult> =>
       runPass(state, settings, driver, { ...options, isPreview, isKilled: () => interrupter.isKilled });
-    const shown = options.skipPreview === true ? undefined : await pass(true);
-    if (shown?.refusal) return { ...shown, ...notRun, updated: [] };
+    const preview = options.skipPreview === true ? undefined : await pass(true);
+    if (preview?.refusal) return { ...preview, ...notRun, updated: [] };
 
     const done = await pass(false);
     this.state = done.state;
     const { steps, stoppedAt, isKilled } = interrupter;
     const succeeded = done.refusal === "" && done.error === "" && !isKilled;
-    const pages = `${shown?.page ?? ""} ${done.page}`;
-    const isAdoptionPutOff = /again\s+afterwards:\s+it\s+adds/.test(pages);
-    if (succeeded && options.targets === undefined && !isAdoptionPutOff) auditor.afterSuccess(pages);
+    const pages = `${preview?.page ?? ""} ${done.page}`;
+    const isAdoptionPostponed = /again\s+afterwards:\s+it\s+adds/.test(pages);
+    if (succeeded && options.targets === undefined && !isAdoptionPostponed) auditor.afterSuccess(pages);
     return {
       ...done,
-      plan: shown?.page ?? "",
+      plan: preview?.page ?? "",
       summary: done.page,
       steps,
       actions: steps.filter(changesCluster).map(describeStep),
       stoppedAt,
       succeeded,
-      violations: [...auditor.violations, ...(shown ? unshownSteps(steps, shown.planned) : [])],
+      violations: [...auditor.violations, ...(preview ? unplannedSteps(steps, preview.planned) : [])],
     };
   }
 
@@ -231,8 +239,8 @@ export class Stack {
     const run = await this.up(options);
     const error = run.stoppedAt === undefined ? run.error : "";
     const missed = options.stop !== undefined && run.stoppedAt === undefined ? "the run did not reach its stop" : "";
-    const wrong = [run.refusal || error || missed, ...run.violations.map(describeViolation)].filter(Boolean);
-    if (wrong.length > 0) throw new Error(wrong.join("\n"));
+    const problems = [run.refusal || error || missed, ...run.violations.map(describeViolation)].filter(Boolean);
+    if (problems.length > 0) throw new Error(problems.join("\n"));
     return run;
   }
 }

@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help.ts";
 import { logInFields, settingsSchema } from "../providers/formats/settings.ts";
-import type { ManualPlace } from "../providers/formats/text/own-command.ts";
-import { manualPlaceByCode } from "../providers/formats/text/refusal-codes.ts";
+import type { ManualLocation } from "../providers/formats/text/own-command.ts";
+import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
 
 const documentsRoot = join(import.meta.dirname, "..");
@@ -43,7 +43,7 @@ function anchorsOnPage(page: string): Set<string> {
 }
 
 /** Checks that the link `path#anchor` resolves from this page. Without a path, it refers to the page itself. */
-function leads(link: string, page: string): boolean {
+function linkResolves(link: string, page: string): boolean {
   const [path = "", anchor] = link.split("#");
   const target = path === "" ? page : join(dirname(page), path);
   return existsSync(join(documentsRoot, target)) && (anchor === undefined || anchorsOnPage(read(target)).has(anchor));
@@ -96,7 +96,7 @@ test("the manual has one way to type a command", () => {
 test("every page that a refusal or a help text links to exists, and ships with the package", () => {
   const { files } = JSON.parse(read("package.json")) as { files: string[] };
   const helps = Object.values(helpByName).map(({ manual }) => manual);
-  const places: ManualPlace[] = [...Object.values(manualPlaceByCode), ...helps];
+  const places: ManualLocation[] = [...Object.values(manualLocationByCode), ...helps];
   assert.ok(places.length > 200, "places are not found");
   for (const { page, section } of places) {
     assert.ok([...files, "README.md"].includes(page.split("/")[0] ?? ""), page);
@@ -110,7 +110,7 @@ test("every link within the repository resolves", () => {
     [...proseOf(read(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => ({ page, link })),
   );
   assert.ok(links.length > 100, "links are not found");
-  const dead = links.filter(({ page, link }) => !/^\w+:/.test(link) && !leads(link, page));
+  const dead = links.filter(({ page, link }) => !/^\w+:/.test(link) && !linkResolves(link, page));
   assert.deepEqual(dead, []);
 });
 
@@ -149,7 +149,7 @@ test("every page that the program mentions exists", () => {
   );
   assert.ok(named.length > 5, "pages are not found");
   assert.deepEqual(
-    named.filter(({ link }) => !leads(link, "README.md")),
+    named.filter(({ link }) => !linkResolves(link, "README.md")),
     [],
   );
 });

@@ -31,7 +31,7 @@ const provider = (type: string): string => `
   }).resume();`;
 
 /** Returns the script's output, and its exit status after its stdout was closed. */
-async function playedShim(where: string, type = "Preflight"): Promise<[string, number | null]> {
+async function runShim(where: string, type = "Preflight"): Promise<[string, number | null]> {
   const child = spawn(process.execPath, ["-e", provider(type)], { cwd: where, stdio: ["pipe", "pipe", "pipe"] });
   const ended = new Promise<number | null>((resolve) => child.on("close", resolve));
   const printed = await new Promise<string>((resolve) => child.stdout.once("data", (text) => resolve(String(text))));
@@ -52,18 +52,18 @@ const projectWith = (name: string, path?: string): string => {
 };
 
 it("loads the checkout's source", async () =>
-  assert.deepEqual(await playedShim(projectWith("checkout", "providers/runtime.ts")), [
+  assert.deepEqual(await runShim(projectWith("checkout", "providers/runtime.ts")), [
     "has the provider of checkout",
     0,
   ]));
 
 it("loads the installed package", async () => {
   const where = projectWith("package", "node_modules/openshift-masters/runtime.js");
-  assert.deepEqual(await playedShim(where), ["has the provider of package", 0]);
+  assert.deepEqual(await runShim(where), ["has the provider of package", 0]);
 });
 
 it("reports what is missing if neither exists, and stops printing once the engine is gone", async () => {
-  const [printed, status] = await playedShim(projectWith("neither"));
+  const [printed, status] = await runShim(projectWith("neither"));
   assert.match(printed, /Cannot find module 'openshift-masters\/runtime'/);
   assert.equal(status, 0);
 });

@@ -62,7 +62,7 @@ before(async () => {
   await ended(startPulumi("stack", "init", "toy"));
 });
 after(() => {
-  for (const pid of left()) process.kill(Number(pid), "SIGKILL");
+  for (const pid of leftoverPids()) process.kill(Number(pid), "SIGKILL");
   rmSync(localStateFolder, { recursive: true, force: true });
 });
 
@@ -75,7 +75,7 @@ const ended = (child: ChildProcess): Promise<void> => {
 };
 
 /** Returns the processes whose working directory is the project's folder. */
-const left = (): string[] =>
+const leftoverPids = (): string[] =>
   readdirSync("/proc").filter((pid) => {
     try {
       return /^\d+$/.test(pid) && readlinkSync(`/proc/${pid}/cwd`) === localStateFolder;
@@ -84,8 +84,8 @@ const left = (): string[] =>
     }
   });
 /** Returns the CPU ticks that those processes have used. */
-const used = (): number =>
-  left().reduce((sum, pid) => {
+const usedCpuTicks = (): number =>
+  leftoverPids().reduce((sum, pid) => {
     try {
       const [user = 0, system = 0] = readFileSync(`/proc/${pid}/stat`, "latin1")
         .replace(/^.*\) /s, "")
@@ -99,18 +99,18 @@ const used = (): number =>
   }, 0);
 
 /** Starts `up`, kills it once the condition holds, and waits until the leftover processes are idle for a second. */
-async function killed(isThere: (output: string) => boolean): Promise<void> {
+async function killUpWhen(isReached: (output: string) => boolean): Promise<void> {
   const child = startPulumi("up", "--yes", "--skip-preview", "--stack", "toy");
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream?.on("data", (part: Buffer) => (output += String(part)));
   let isClosed = false;
   child.on("close", () => (isClosed = true));
-  await waitUntil(() => isThere(output) || isClosed);
+  await waitUntil(() => isReached(output) || isClosed);
   child.kill("SIGKILL");
-  assert.ok(isThere(output), output);
+  assert.ok(isReached(output), output);
   let before = -1;
   await waitUntil(async () => {
-    const now = used();
+    const now = usedCpuTicks();
     const isStill = now === before;
     before = now;
     if (!isStill) await new Promise((resolve) => setTimeout(resolve, 1000));
@@ -124,7 +124,7 @@ const reached = (method: string) => (): boolean =>
   existsSync(at("reached")) && readFileSync(at("reached"), "utf8") === method;
 
 it("leftover processes are idle if the package is missing", options, async () => {
-  await killed((output) => output.includes("Cannot find module 'openshift-masters/runtime'"));
+  await killUpWhen((output) => output.includes("Cannot find module 'openshift-masters/runtime'"));
 });
 
 it("leftover processes are idle after a kill during a resource's check, create or read", options, async () => {
@@ -132,12 +132,12 @@ it("leftover processes are idle after a kill during a resource's check, create o
   writeFileSync(at("node_modules/openshift-masters/runtime.js"), runtime);
   for (const method of ["check", "create"]) {
     writeFileSync(at("hangs"), method);
-    await killed(reached(method));
+    await killUpWhen(reached(method));
   }
   writeFileSync(at("hangs"), "");
   await ended(startPulumi("up", "--yes", "--skip-preview", "--stack", "toy"));
   writeFileSync(at("hangs"), "read");
-  await killed(reached("read"));
+  await killUpWhen(reached("read"));
 });
 
 it("a truncated state file blocks every stack until the command from the manual has run", options, async () => {

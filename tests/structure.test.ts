@@ -54,7 +54,7 @@ function graphOf(links: readonly (readonly [string, string])[]): Graph {
 }
 
 /** Returns the first cycle, which starts and ends with the same file, or an empty list if there is none. */
-function circleIn(graph: Graph): string[] {
+function findCycle(graph: Graph): string[] {
   const done = new Set<string>();
   const walk = (node: string, path: readonly string[]): string[] => {
     if (path.includes(node)) return [...path.slice(path.indexOf(node)), node];
@@ -100,7 +100,7 @@ const boundBy = (name: ts.BindingName): string[] =>
     : name.elements.flatMap((element) => (ts.isBindingElement(element) ? boundBy(element.name) : []));
 
 /** Returns the exported names that are declared in several files, each with those files. */
-function severalPlaces(declared: readonly Declared[]): string[] {
+function findDuplicateNames(declared: readonly Declared[]): string[] {
   const filesOf = new Map<string, Set<string>>();
   for (const { name, file } of declared) filesOf.set(name, (filesOf.get(name) ?? new Set()).add(file));
   const exported = new Set(declared.filter((entry) => entry.exported).map(({ name }) => name));
@@ -111,13 +111,13 @@ function severalPlaces(declared: readonly Declared[]): string[] {
 
 test("the check detects an import cycle", () => {
   const links = ["ab", "bc", "cd", "db"].map(([from = "", to = ""]) => [from, to] as const);
-  assert.deepEqual(circleIn(graphOf(links)), ["b", "c", "d", "b"]);
-  assert.deepEqual(circleIn(graphOf(links.slice(0, 3))), []);
+  assert.deepEqual(findCycle(graphOf(links)), ["b", "c", "d", "b"]);
+  assert.deepEqual(findCycle(graphOf(links.slice(0, 3))), []);
 });
 
 test("there is no import cycle", () => {
   assert.ok(imports.length > sourceFiles.length, "imports are not found");
-  assert.deepEqual(circleIn(graphOf(imports.map(({ from, to }) => [from, to]))), []);
+  assert.deepEqual(findCycle(graphOf(imports.map(({ from, to }) => [from, to]))), []);
 });
 
 test("the check detects a name that is declared in two files", () => {
@@ -129,11 +129,11 @@ test("the check detects a name that is declared in two files", () => {
   const declared = Object.entries(texts).flatMap(([file, text]) =>
     declaredIn(file, ts.createSourceFile(file, text, ts.ScriptTarget.Latest)),
   );
-  assert.deepEqual(severalPlaces(declared), ["two: a.ts, b.ts"]);
+  assert.deepEqual(findDuplicateNames(declared), ["two: a.ts, b.ts"]);
 });
 
 test("an exported name is declared in one file", () => {
-  assert.deepEqual(severalPlaces([...sources].flatMap(([file, source]) => declaredIn(file, source))), []);
+  assert.deepEqual(findDuplicateNames([...sources].flatMap(([file, source]) => declaredIn(file, source))), []);
 });
 
 test("every source file that a comment mentions exists", () => {

@@ -39,7 +39,7 @@ const stopSignals = new AsyncLocalStorage<AbortSignal>();
 export const stopSignal = (): AbortSignal | undefined => stopSignals.getStore();
 
 /** Runs all tasks in parallel. The first failure stops the others, and is thrown once they have finished. */
-export async function runTogether(...works: readonly (() => Promise<unknown>)[]): Promise<void> {
+export async function runTogether(...tasks: readonly (() => Promise<unknown>)[]): Promise<void> {
   const controller = new AbortController();
   const signal = AbortSignal.any([controller.signal, stopSignal()].filter((signal) => signal !== undefined));
   const failures: unknown[] = [];
@@ -51,7 +51,7 @@ export async function runTogether(...works: readonly (() => Promise<unknown>)[])
       controller.abort(new Stopped("something beside it has failed"));
     }
   };
-  await stopSignals.run(signal, () => Promise.all(works.map(each)));
+  await stopSignals.run(signal, () => Promise.all(tasks.map(each)));
   if (failures.length > 0) throw failures[0];
 }
 
@@ -84,28 +84,28 @@ export async function runCommand(
   });
   child.stderr.setEncoding("utf8").on("data", collect);
 
-  const ending = await endOfChild(child, options.timeoutSeconds, stop);
-  if (ending === undefined) return stdout;
+  const failure = await waitForExit(child, options.timeoutSeconds, stop);
+  if (failure === undefined) return stdout;
   stop?.throwIfAborted();
-  const words = options.as ?? [command, ...args].join(" ");
+  const label = options.as ?? [command, ...args].join(" ");
   const where = options.log === undefined ? "" : `; all of its output is in ${options.log}`;
-  const sentence = `${words} ${ending} (after ${formatDuration((Date.now() - started) / 1000)}${where})`;
-  throw new Failed([sentence, ...output.trimEnd().split("\n").slice(-15)].join("\n").trimEnd(), output);
+  const summary = `${label} ${failure} (after ${formatDuration((Date.now() - started) / 1000)}${where})`;
+  throw new Failed([summary, ...output.trimEnd().split("\n").slice(-15)].join("\n").trimEnd(), output);
 }
 
 /** Waits for the command to exit. Returns a description of its failure, or undefined on success. */
-async function endOfChild(
+async function waitForExit(
   child: ChildProcess,
   timeoutSeconds: number | undefined,
   stop: AbortSignal | undefined,
 ): Promise<string | undefined> {
-  let tooLong = false;
+  let timedOut = false;
   const giveUp = () => killGroup(child);
   stop?.addEventListener("abort", giveUp);
   const timer =
     timeoutSeconds !== undefined &&
     setTimeout(() => {
-      tooLong = true;
+      timedOut = true;
       killGroup(child);
     }, timeoutSeconds * 1000);
   watchChild(child);
@@ -113,7 +113,7 @@ async function endOfChild(
     return await new Promise((resolve) => {
       child.on("error", (error) => resolve(`cannot be started: ${error.message}`));
       child.on("close", (code, signal) => {
-        if (tooLong) resolve("took too long and was stopped");
+        if (timedOut) resolve("took too long and was stopped");
         else if (code !== 0) resolve(signal === null ? `failed with exit ${code ?? "?"}` : `was killed by ${signal}`);
         else resolve(undefined);
       });
@@ -127,19 +127,19 @@ async function endOfChild(
 
 /** The child processes to kill when this process is stopped by a signal. */
 const runningChildren = new Set<ChildProcess>();
-const endSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const exitSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 function watchChild(child: ChildProcess): void {
-  if (runningChildren.size === 0) for (const signal of endSignals) process.on(signal, endWithChildren);
+  if (runningChildren.size === 0) for (const signal of exitSignals) process.on(signal, exitWithChildren);
   runningChildren.add(child);
 }
 
 function unwatchChild(child: ChildProcess): void {
   runningChildren.delete(child);
-  if (runningChildren.size === 0) for (const signal of endSignals) process.removeListener(signal, endWithChildren);
+  if (runningChildren.size === 0) for (const signal of exitSignals) process.removeListener(signal, exitWithChildren);
 }
 
-function endWithChildren(signal: NodeJS.Signals): void {
+function exitWithChildren(signal: NodeJS.Signals): void {
   for (const child of [...runningChildren]) {
     killGroup(child);
     unwatchChild(child);

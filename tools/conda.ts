@@ -1,7 +1,7 @@
 /** Installs prebuilt programs from conda-forge, if this machine has conda. Each package is pinned by its hash. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { runAlone } from "./alone.ts";
+import { runExclusively } from "./alone.ts";
 import { Failed, runCommand } from "./command.ts";
 import { cacheFolder, hasGo } from "./needs.ts";
 import { withProgress } from "./say.ts";
@@ -32,29 +32,29 @@ export function condaTool(path = process.env["PATH"] ?? ""): string | undefined 
  */
 export async function installFromConda(packages: readonly CondaPackage[], folder: string, tool: string): Promise<void> {
   const what = packages.map(({ name, version }) => `${name} ${version}`).join(", ");
-  await runAlone(`conda-${packages[0]?.name ?? ""}`, `installing ${what}`, async () => {
+  await runExclusively(`conda-${packages[0]?.name ?? ""}`, `installing ${what}`, async () => {
     if (packages.every(({ programs }) => programs.every((name) => existsSync(join(folder, name))))) return;
     await withProgress(`installing ${what} from conda-forge`, () => installPrograms(packages, folder, tool));
   });
 }
 
 async function installPrograms(packages: readonly CondaPackage[], folder: string, tool: string): Promise<void> {
-  const unfinished = join(cacheFolder(), "src", `conda-${packages[0]?.name ?? ""}`);
-  const prefix = join(unfinished, "env");
-  rmSync(unfinished, { recursive: true, force: true });
-  mkdirSync(unfinished, { recursive: true });
+  const workFolder = join(cacheFolder(), "src", `conda-${packages[0]?.name ?? ""}`);
+  const prefix = join(workFolder, "env");
+  rmSync(workFolder, { recursive: true, force: true });
+  mkdirSync(workFolder, { recursive: true });
   const at = ["--yes", "--quiet", "--prefix", prefix];
   try {
     // The programs need at most libc, so the dependencies are skipped. Installing them would take another minute.
     const from = ["--override-channels", "--channel", "conda-forge", "--no-deps"];
     const wanted = packages.map(({ name, version, build }) => `${name}=${version}=${build}`);
     await runCommand(tool, ["create", ...at, ...from, ...wanted], {
-      env: { CONDA_PKGS_DIRS: join(unfinished, "packages") },
+      env: { CONDA_PKGS_DIRS: join(workFolder, "packages") },
       // With Go we can build from source instead, so do not wait longer for the network than a build would take.
       timeoutSeconds: hasGo() ? 300 : 1800,
     });
     for (const pinned of packages) verifyPackage(pinned, prefix);
-    const ready = join(unfinished, "programs");
+    const ready = join(workFolder, "programs");
     mkdirSync(ready);
     for (const name of packages.flatMap(({ programs }) => programs))
       renameSync(join(prefix, "bin", name), join(ready, name));
@@ -63,7 +63,7 @@ async function installPrograms(packages: readonly CondaPackage[], folder: string
   } finally {
     // conda keeps a list of the user's environments, so remove this one from it.
     await runCommand(tool, ["env", "remove", ...at]).catch(() => undefined);
-    rmSync(unfinished, { recursive: true, force: true });
+    rmSync(workFolder, { recursive: true, force: true });
   }
 }
 

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { runAlone } from "./alone.ts";
+import { runExclusively } from "./alone.ts";
 import { Failed, runCommand, stopSignal } from "./command.ts";
 import { cacheFolder, hasGo } from "./needs.ts";
 
@@ -26,7 +26,7 @@ export interface NetworkLimits {
 }
 
 /** With Go installed, a slow download is aborted in favor of a build. Without Go, the limits are generous. */
-const usualLimits = (): NetworkLimits =>
+const defaultLimits = (): NetworkLimits =>
   hasGo() ? { answer: 6, window: 10, bytes: 5 * 2 ** 20 } : { answer: 30, window: 60, bytes: 1 };
 
 /**
@@ -36,43 +36,43 @@ const usualLimits = (): NetworkLimits =>
 export async function downloadRelease(
   release: ReleaseArchive,
   folder: string,
-  limits: NetworkLimits = usualLimits(),
+  limits: NetworkLimits = defaultLimits(),
 ): Promise<void> {
-  const isThere = () => release.files.every((file) => existsSync(join(folder, basename(file))));
+  const isDownloaded = () => release.files.every((file) => existsSync(join(folder, basename(file))));
   const name = `${basename(folder)}-download`;
-  await runAlone(name, `downloading ${release.url}`, async () => {
-    if (!isThere()) await unpackRelease(release, folder, join(cacheFolder(), "src", name), limits);
+  await runExclusively(name, `downloading ${release.url}`, async () => {
+    if (!isDownloaded()) await unpackRelease(release, folder, join(cacheFolder(), "src", name), limits);
   });
 }
 
 async function unpackRelease(
   { url, sha512, files }: ReleaseArchive,
   folder: string,
-  unfinished: string,
+  workFolder: string,
   limits: NetworkLimits,
 ) {
-  rmSync(unfinished, { recursive: true, force: true });
-  mkdirSync(unfinished, { recursive: true });
+  rmSync(workFolder, { recursive: true, force: true });
+  mkdirSync(workFolder, { recursive: true });
   try {
-    const archive = join(unfinished, "archive.tar.gz");
+    const archive = join(workFolder, "archive.tar.gz");
     const found = await fetchInto(archive, url, limits);
     if (found !== sha512) throw new Failed(`${url} is not what its release notes say: sha512 ${found}, not ${sha512}`);
-    const words = ["--no-same-owner", "-xzf", archive, "-C", unfinished, ...files];
-    await runCommand("tar", words, { as: `unpacking ${url}` });
+    const args = ["--no-same-owner", "-xzf", archive, "-C", workFolder, ...files];
+    await runCommand("tar", args, { as: `unpacking ${url}` });
     mkdirSync(folder, { recursive: true });
-    for (const file of files) renameSync(join(unfinished, file), join(folder, basename(file)));
+    for (const file of files) renameSync(join(workFolder, file), join(folder, basename(file)));
   } finally {
-    rmSync(unfinished, { recursive: true, force: true });
+    rmSync(workFolder, { recursive: true, force: true });
   }
 }
 
 /** Throws `Failed` if the URL's server does not respond within `answer` seconds. */
-export async function requireAnswer(url: string, { answer } = usualLimits()): Promise<void> {
-  const late = AbortSignal.timeout(answer * 1000);
+export async function requireReachable(url: string, { answer } = defaultLimits()): Promise<void> {
+  const timeout = AbortSignal.timeout(answer * 1000);
   try {
-    await fetch(url, { method: "HEAD", signal: late });
+    await fetch(url, { method: "HEAD", signal: timeout });
   } catch (error) {
-    throw late.aborted
+    throw timeout.aborted
       ? new Failed(`${new URL(url).host} did not answer within ${answer} s`)
       : withFetchCause(error, url);
   }
@@ -86,24 +86,24 @@ const withFetchCause = (error: unknown, url: string): unknown =>
 
 /** Downloads the URL to `file` and returns its SHA-512. */
 async function fetchInto(file: string, url: string, limits: NetworkLimits): Promise<string> {
-  const givenUp = new AbortController();
-  const giveUp = (why: string) => givenUp.abort(new Failed(`${new URL(url).host} ${why}`));
-  const signal = AbortSignal.any([givenUp.signal, stopSignal()].filter((signal) => signal !== undefined));
+  const controller = new AbortController();
+  const abort = (reason: string) => controller.abort(new Failed(`${new URL(url).host} ${reason}`));
+  const signal = AbortSignal.any([controller.signal, stopSignal()].filter((signal) => signal !== undefined));
   const hash = createHash("sha512");
-  let timer = setTimeout(() => giveUp(`did not answer within ${limits.answer} s`), limits.answer * 1000);
+  let timer = setTimeout(() => abort(`did not answer within ${limits.answer} s`), limits.answer * 1000);
   try {
     // The hash is of the archive itself, so the server must not compress it again.
     const answer = await fetch(url, { signal, headers: { "accept-encoding": "identity" } });
     clearTimeout(timer);
     if (!answer.ok || answer.body === null) throw new Failed(`${url} answered HTTP ${answer.status}`);
-    let came = 0;
+    let received = 0;
     timer = setInterval(() => {
-      if (came < limits.bytes) giveUp(`sent ${came} bytes in ${limits.window} s, which is too slow`);
-      came = 0;
+      if (received < limits.bytes) abort(`sent ${received} bytes in ${limits.window} s, which is too slow`);
+      received = 0;
     }, limits.window * 1000);
     const counted = async function* (parts: AsyncIterable<Uint8Array>) {
       for await (const part of parts) {
-        came += part.length;
+        received += part.length;
         hash.update(part);
         yield part;
       }

@@ -13,7 +13,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isCheckout } from "../providers/formats/text/own-command.ts";
 import { Failed, runCommand, runTogether } from "./command.ts";
-import { requireAnswer } from "./download.ts";
+import { requireReachable } from "./download.ts";
 import { goBuild } from "./go-build.ts";
 import { cacheFolder, hasGo } from "./needs.ts";
 
@@ -46,29 +46,29 @@ export function cachedEngine(): CachedEngine | undefined {
 /** Uses a child process, because `PulumiCommand.install` has no timeout and would leave sh and curl running. */
 export async function downloadEngine(): Promise<string> {
   mkdirSync(cacheFolder(), { recursive: true });
-  const unfinished = mkdtempSync(join(cacheFolder(), "pulumi-unfinished-"));
+  const temporary = mkdtempSync(join(cacheFolder(), "pulumi-unfinished-"));
   const program = `
     import { PulumiCommand } from "@pulumi/pulumi/automation/index.js";
     PulumiCommand.install({ root: process.argv[1] }).catch((error) => { console.error(error.message); process.exit(1); });`;
   // A checkout with Go can build the engine, so its timeout is short. Everyone else depends on the download.
   const timeoutSeconds = isCheckout && hasGo() ? 60 : 600;
   try {
-    await requireAnswer("https://get.pulumi.com/install.sh");
-    await runCommand(process.execPath, ["--input-type=module", "--eval", program, unfinished], {
+    await requireReachable("https://get.pulumi.com/install.sh");
+    await runCommand(process.execPath, ["--input-type=module", "--eval", program, temporary], {
       cwd: packageFolder,
       timeoutSeconds,
     });
-    if (!hasEnginePrograms(join(unfinished, "bin")))
+    if (!hasEnginePrograms(join(temporary, "bin")))
       throw new Failed("the official release came without its Node language host");
-    if (!existsSync(officialFolder())) renameSync(unfinished, officialFolder());
+    if (!existsSync(officialFolder())) renameSync(temporary, officialFolder());
     return join(officialFolder(), "bin");
   } finally {
-    rmSync(unfinished, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
   }
 }
 
 /** Returns instructions for installing the engine manually. */
-export const engineByHand = (): string =>
+export const manualInstallHelp = (): string =>
   `Install the Pulumi CLI ${ENGINE_VERSION}, so that \`pulumi version\` answers; or unpack its archive, pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz, and move ` +
   `the programs in it to ${join(officialFolder(), "bin")}. Then run this again.`;
 
@@ -108,12 +108,12 @@ export async function buildEngine(): Promise<string> {
 
 /** Copies the dynamic provider next to the engine, as in official releases. Using it from PATH causes warnings. */
 function withDynamicProvider(bin: string): string {
-  const beside = join(bin, DYNAMIC_PROVIDER);
-  if (isExecutable(beside)) return bin;
-  const unfinished = `${beside}.${process.pid}`;
-  copyFileSync(join(sdkFolder, DYNAMIC_PROVIDER), unfinished);
-  chmodSync(unfinished, 0o755);
-  renameSync(unfinished, beside);
+  const target = join(bin, DYNAMIC_PROVIDER);
+  if (isExecutable(target)) return bin;
+  const temporary = `${target}.${process.pid}`;
+  copyFileSync(join(sdkFolder, DYNAMIC_PROVIDER), temporary);
+  chmodSync(temporary, 0o755);
+  renameSync(temporary, target);
   return bin;
 }
 

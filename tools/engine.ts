@@ -11,7 +11,7 @@ import {
   buildEngine,
   cachedEngine,
   downloadEngine,
-  engineByHand,
+  manualInstallHelp,
   isExecutable,
   sdkFolder,
 } from "./engine-sources.ts";
@@ -46,18 +46,18 @@ export interface EngineSources {
 type FoundEngine = Omit<Engine, "env">;
 
 const ownPath = (): string => process.env["PATH"] ?? "";
-const findEngineHere = (path: string): FoundEngine | undefined => onPath(path) ?? keptEngine();
+const findLocalEngine = (path: string): FoundEngine | undefined => findOnPath(path) ?? engineFromCache();
 
 let engineLookup: { engine: FoundEngine | undefined } | undefined;
-const engineHere = (): FoundEngine | undefined => (engineLookup ??= { engine: findEngineHere(ownPath()) }).engine;
+const localEngine = (): FoundEngine | undefined => (engineLookup ??= { engine: findLocalEngine(ownPath()) }).engine;
 let engineOfProcess: Promise<Engine> | undefined;
 
 /** Checks whether an engine is available without a download or a build. */
-export const hasEngine = (): boolean => engineHere() !== undefined;
+export const hasEngine = (): boolean => localEngine() !== undefined;
 
 /** Returns the Pulumi engine and its environment. This can take minutes if it must be downloaded or built. */
 export function engine(): Promise<Engine> {
-  engineOfProcess ??= findEngine({ here: engineHere });
+  engineOfProcess ??= findEngine({ here: localEngine });
   return engineOfProcess;
 }
 
@@ -68,11 +68,11 @@ export async function pulumiProgram(): Promise<{ program: string; env: NodeJS.Pr
 }
 
 /** Returns pulumi's stdout. Its stdin is closed, so it never waits for a passphrase. @throws Error with its stderr */
-export async function askPulumi(words: readonly string[], cwd = process.cwd()): Promise<string> {
+export async function queryPulumi(args: readonly string[], cwd = process.cwd()): Promise<string> {
   const { program, env } = await pulumiProgram();
-  const asked = promisify(execFile)(program, words, { cwd, env, maxBuffer: 2 ** 30 });
-  asked.child.stdin?.end();
-  const { stdout } = await asked.catch((error: unknown) => {
+  const running = promisify(execFile)(program, args, { cwd, env, maxBuffer: 2 ** 30 });
+  running.child.stdin?.end();
+  const { stdout } = await running.catch((error: unknown) => {
     const { stderr = "", message } = error as Error & { stderr?: string };
     throw new Error(stderr.trim() || message, { cause: error });
   });
@@ -84,7 +84,7 @@ export async function findEngine(sources: Partial<EngineSources> = {}): Promise<
   const path = sources.path ?? ownPath();
   const all: EngineSources = {
     path,
-    here: () => findEngineHere(path),
+    here: () => findLocalEngine(path),
     download: downloadEngine,
     build: buildEngine,
     canBuild: isCheckout,
@@ -94,22 +94,22 @@ export async function findEngine(sources: Partial<EngineSources> = {}): Promise<
   return { ...engine, env: engineEnvironment(engine.bin, path) };
 }
 
-function onPath(path: string): FoundEngine | undefined {
+function findOnPath(path: string): FoundEngine | undefined {
   const bin = folderWith("pulumi", path);
   if (bin === undefined) return undefined;
   const version = versionOf(join(bin, "pulumi"));
   const host = folderWith("pulumi-language-nodejs", bin + delimiter + path);
-  const isRight = version !== undefined && isVersionAtLeast(version, OLDEST) && !isVersionAtLeast(version, TOO_NEW);
-  if (isRight && host !== undefined)
+  const isSupported = version !== undefined && isVersionAtLeast(version, OLDEST) && !isVersionAtLeast(version, TOO_NEW);
+  if (isSupported && host !== undefined)
     return { bin: host === bin ? bin : bin + delimiter + host, origin: "path", version };
-  const flaw = isRight
+  const problem = isSupported
     ? "its Node language host, pulumi-language-nodejs, is neither beside it nor on PATH"
     : `it is ${version ?? "of no known version"}, and ${OLDEST} or newer and below ${TOO_NEW} is needed`;
-  showProgress(`not using ${join(bin, "pulumi")}: ${flaw}`);
+  showProgress(`not using ${join(bin, "pulumi")}: ${problem}`);
   return undefined;
 }
 
-function keptEngine(): FoundEngine | undefined {
+function engineFromCache(): FoundEngine | undefined {
   const before = cachedEngine();
   return before && { ...before, version: ENGINE_VERSION };
 }
@@ -123,12 +123,12 @@ async function downloadedEngine({ download, canBuild }: EngineSources): Promise<
     };
   } catch (error) {
     if (!(error instanceof Failed)) throw error;
-    const why = error.message.split("\n").at(-1) ?? "";
+    const reason = error.message.split("\n").at(-1) ?? "";
     if (!canBuild)
       throw new MissingRequirement(
-        `No Pulumi engine: none of a version that will do is on PATH, and the download failed (${why}). ${engineByHand()}`,
+        `No Pulumi engine: none of a version that will do is on PATH, and the download failed (${reason}). ${manualInstallHelp()}`,
       );
-    showProgress(`pulumi cannot be downloaded here (${why}): building it instead`);
+    showProgress(`pulumi cannot be downloaded here (${reason}): building it instead`);
     return undefined;
   }
 }

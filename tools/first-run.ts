@@ -23,38 +23,38 @@ export const setupParts = {
 } as const satisfies Record<string, SetupPart>;
 
 /** Returns the part with the cost of installing it prebuilt from conda-forge. */
-export const readyMadePart = ({ name }: SetupPart): SetupPart => ({ name, build: { minutes: 0.5, GiB: 1.5 } });
+export const prebuiltPart = ({ name }: SetupPart): SetupPart => ({ name, build: { minutes: 0.5, GiB: 1.5 } });
 
 const sum = (costs: readonly SetupCost[]): SetupCost => ({
   minutes: costs.reduce((all, { minutes }) => all + minutes, 0),
   GiB: costs.reduce((all, { GiB }) => all + GiB, 0),
 });
-const costInWords = ({ minutes, GiB }: SetupCost): string =>
+const describeCost = ({ minutes, GiB }: SetupCost): string =>
   `about ${Math.ceil(minutes)} min and ${Math.ceil(GiB)} GiB of disk`;
 
 /** Returns the total cost of these parts if every download works. */
-export const leastCost = (missing: readonly SetupPart[]): SetupCost =>
+export const minSetupCost = (missing: readonly SetupPart[]): SetupCost =>
   sum(missing.map(({ download, build }) => download ?? build));
 
 /** Returns the message that is shown to the user before the setup starts. */
 export function setupAnnouncement(missing: readonly SetupPart[]): string {
   const names = missing.map(({ name }) => name).join(", ");
-  const [least, most] = [leastCost(missing), sum(missing.map(({ build }) => build))].map(costInWords);
-  const cost = least === most ? most : `${least} with downloads, ${most} where they are blocked`;
+  const [best, worst] = [minSetupCost(missing), sum(missing.map(({ build }) => build))].map(describeCost);
+  const cost = best === worst ? worst : `${best} with downloads, ${worst} where they are blocked`;
   return `made once on this machine, and kept in ${cacheFolder()}: ${names}; ${cost}`;
 }
 
 /** Reconstructs the current command as the user typed it. */
 function thisCommand(): string {
   const script = process.env["npm_lifecycle_event"];
-  const words = process.argv.slice(2);
+  const args = process.argv.slice(2);
   if (script === undefined) return ["node", ...process.argv.slice(1)].join(" ");
-  return ["npm run", script, ...(words.length > 0 ? ["--", ...words] : [])].join(" ");
+  return ["npm run", script, ...(args.length > 0 ? ["--", ...args] : [])].join(" ");
 }
 
 /** Appends the command for resuming to a `Failed` error's message, unless it is already there. */
-export function withCommandToGoOn(error: unknown): unknown {
-  const wayOn = `\nWhat was made until now is kept. To go on: ${thisCommand()}`;
-  if (!(error instanceof Failed) || error.message.endsWith(wayOn)) return error;
-  return new Failed(error.message + wayOn, error.output);
+export function withResumeHint(error: unknown): unknown {
+  const hint = `\nWhat was made until now is kept. To go on: ${thisCommand()}`;
+  if (!(error instanceof Failed) || error.message.endsWith(hint)) return error;
+  return new Failed(error.message + hint, error.output);
 }

@@ -5,11 +5,11 @@ import { showProgress } from "./say.ts";
  * Tries each method in order and returns the first result. A `Failed` error is reported, and the next method is tried.
  * @throws the last method's error, or immediately any error that is not `Failed`
  */
-export async function firstThatWorks<T>(what: string, ways: readonly (() => Promise<T>)[]): Promise<T> {
-  const [way, ...others] = ways;
-  if (way === undefined) throw new Failed(`${what} cannot be had here.`);
+export async function firstThatWorks<T>(what: string, methods: readonly (() => Promise<T>)[]): Promise<T> {
+  const [method, ...others] = methods;
+  if (method === undefined) throw new Failed(`${what} cannot be had here.`);
   try {
-    return await way();
+    return await method();
   } catch (error) {
     if (!(error instanceof Failed) || others.length === 0) throw error;
     showProgress(`${what} cannot be had this way here (${error.message.split("\n").at(-1) ?? ""}): trying another`);

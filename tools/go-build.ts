@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { runAlone } from "./alone.ts";
+import { runExclusively } from "./alone.ts";
 import { runCommand } from "./command.ts";
 import { OLDEST_GO, cacheFolder, requireMachine } from "./needs.ts";
 import { withProgress } from "./say.ts";
@@ -27,7 +27,7 @@ export interface GoBuild {
 }
 
 /** The disk space reserved by running builds. A disk that fits each build alone may not fit all of them. */
-let promisedGiB = 0;
+let reservedGiB = 0;
 
 /** The titles of the queued compilations, the running one first. They run one at a time, as each uses all CPUs. */
 const compilations: string[] = [];
@@ -38,35 +38,35 @@ let lastCompilation: Promise<unknown> = Promise.resolve();
  * are moved into place once all are complete. Concurrent calls download in parallel but compile one at a time. Throws
  * `MissingRequirement` if Go or disk space is missing, and `Failed` if a build fails.
  */
-export async function goBuild(order: GoBuild): Promise<string> {
-  const { modules, into, programs, diskGiB = 1 } = order;
+export async function goBuild(request: GoBuild): Promise<string> {
+  const { modules, into, programs, diskGiB = 1 } = request;
   const folder = join(cacheFolder(), into);
   const missing = () => programs.filter(({ name }) => !existsSync(join(folder, name)));
   if (missing().length === 0) return folder;
-  promisedGiB += diskGiB;
+  reservedGiB += diskGiB;
   try {
-    requireMachine({ go: OLDEST_GO, diskGiB: promisedGiB, path: folder });
+    requireMachine({ go: OLDEST_GO, diskGiB: reservedGiB, path: folder });
     const graph = `${into}-${basename(modules)}`;
-    await runAlone(graph, `building ${into}`, async () => {
-      const left = missing();
-      if (left.length > 0) await buildGoPrograms({ ...order, programs: left }, folder, graph);
+    await runExclusively(graph, `building ${into}`, async () => {
+      const stillMissing = missing();
+      if (stillMissing.length > 0) await buildGoPrograms({ ...request, programs: stillMissing }, folder, graph);
     });
   } finally {
-    promisedGiB -= diskGiB;
+    reservedGiB -= diskGiB;
   }
   return folder;
 }
 
-async function buildGoPrograms(order: GoBuild, folder: string, graph: string): Promise<void> {
-  const { modules, programs, ldflags = "", without = [] } = order;
+async function buildGoPrograms(request: GoBuild, folder: string, graph: string): Promise<void> {
+  const { modules, programs, ldflags = "", without = [] } = request;
   const [first] = programs;
   const what = programs.length === 1 && first?.package !== "." ? first?.name : basename(folder);
   const source = join(cacheFolder(), "src", graph);
-  const made = join(source, ".made");
+  const outputFolder = join(source, ".made");
   const log = join(cacheFolder(), "log", `${graph}.log`);
   rmSync(source, { recursive: true, force: true });
   cpSync(modules, source, { recursive: true });
-  mkdirSync(made);
+  mkdirSync(outputFolder);
   const go = (as: string, args: readonly string[], mod = "mod") => {
     const env = { CGO_ENABLED: "0", GOTOOLCHAIN: "local", GOFLAGS: `-buildvcs=false -mod=${mod}`, GOWORK: "off" };
     // `nice` gives priority to a lab that is starting at the same time, which mostly waits and needs little CPU.
@@ -83,8 +83,9 @@ async function buildGoPrograms(order: GoBuild, folder: string, graph: string): P
     if (without.length > 0) await go(`copying the Go modules of ${what}`, ["mod", "vendor"]);
     for (const file of without) rmSync(join(source, "vendor", file));
     // A single program can be given any name. With several programs, Go names them after their packages.
-    const file = ({ name, package: path }: GoProgram) => join(made, programs.length === 1 ? name : basename(path));
-    const out = programs.length === 1 && first !== undefined ? file(first) : `${made}/`;
+    const file = ({ name, package: path }: GoProgram) =>
+      join(outputFolder, programs.length === 1 ? name : basename(path));
+    const out = programs.length === 1 && first !== undefined ? file(first) : `${outputFolder}/`;
     const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", `-s -w ${ldflags}`.trim(), "-o", out];
     const title = `compiling ${what}`;
     await compileInTurn(title, () =>
@@ -103,15 +104,15 @@ async function buildGoPrograms(order: GoBuild, folder: string, graph: string): P
 
 function compileInTurn(title: string, work: () => Promise<unknown>): Promise<unknown> {
   compilations.push(title);
-  const mine = lastCompilation.then(async () => {
+  const compilation = lastCompilation.then(async () => {
     try {
       await withProgress(title, work, () => compilations[1]);
     } finally {
       compilations.shift();
     }
   });
-  lastCompilation = mine.catch(() => undefined);
-  return mine;
+  lastCompilation = compilation.catch(() => undefined);
+  return compilation;
 }
 
 /** With enough memory, the compiler runs its garbage collector less often, which makes it faster. */

@@ -42,8 +42,8 @@ export function requireMachine(wanted: Requirements, machine: MachineFacts = act
     throw new MissingRequirement(
       `This must run as root and runs as user id ${machine.uid}: run it again from a root shell or with sudo.`,
     );
-  if (wanted.go !== undefined) needsGo(wanted.go, machine.goVersion());
-  if (wanted.diskGiB !== undefined) needsDisk(wanted.diskGiB, wanted.path ?? cacheFolder(), machine);
+  if (wanted.go !== undefined) requireGo(wanted.go, machine.goVersion());
+  if (wanted.diskGiB !== undefined) requireDisk(wanted.diskGiB, wanted.path ?? cacheFolder(), machine);
 }
 
 /** Checks whether a recent enough Go is installed. */
@@ -52,7 +52,7 @@ export function hasGo(machine: MachineFacts = actualMachine): boolean {
   return found !== undefined && isVersionAtLeast(found, OLDEST_GO);
 }
 
-function needsGo(wanted: string, found: string | undefined): void {
+function requireGo(wanted: string, found: string | undefined): void {
   if (found === undefined)
     throw new MissingRequirement(
       `Go is not installed: install Go ${wanted} or newer, so that \`go version\` answers, and run this again.`,
@@ -61,7 +61,7 @@ function needsGo(wanted: string, found: string | undefined): void {
     throw new MissingRequirement(`Go ${found} is too old: install Go ${wanted} or newer and run this again.`);
 }
 
-function needsDisk(wanted: number, path: string, machine: MachineFacts): void {
+function requireDisk(wanted: number, path: string, machine: MachineFacts): void {
   const free = machine.freeGiB(path);
   if (free < wanted)
     throw new MissingRequirement(
@@ -95,10 +95,10 @@ export const compiledModules = (): string => process.env["NODE_COMPILE_CACHE"] ?
 
 /** Compares dotted versions numerically: `1.26.8` is at least `1.26`, but `1.9` is not. */
 export function isVersionAtLeast(version: string, wanted: string): boolean {
-  const [found, least] = [version, wanted].map((text) =>
+  const [found, minimum] = [version, wanted].map((text) =>
     text.split(/[.+-]/).map((part) => Number.parseInt(part, 10) || 0),
   );
-  for (const [place, part] of (least ?? []).entries()) {
+  for (const [place, part] of (minimum ?? []).entries()) {
     const difference = (found?.[place] ?? 0) - part;
     if (difference !== 0) return difference > 0;
   }

@@ -21,17 +21,17 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
   const running = new Set<RunningStep>();
   let timer: NodeJS.Timeout | undefined;
 
-  const wipe = () => screen.isTTY && running.size > 0 && screen.write("\r\x1b[K");
+  const clearLine = () => screen.isTTY && running.size > 0 && screen.write("\r\x1b[K");
   const draw = () => {
     if (running.size === 0) return undefined;
     const all = [...running];
-    const line = (steps: readonly RunningStep[]) => `${sinceStart()} ${runningStepsInWords(steps, Date.now())}`;
+    const line = (steps: readonly RunningStep[]) => `${sinceStart()} ${formatRunningSteps(steps, Date.now())}`;
     if (!screen.isTTY) return screen.write(`${line(all)}\n`);
     // A line that wraps cannot be redrawn. If the steps do not fit on one line, they are shown in rotation.
-    const room = (screen.columns ?? 80) - 1;
+    const width = (screen.columns ?? 80) - 1;
     const turn = Math.floor(process.uptime() / 3) % all.length;
-    const shown = line(all).length > room ? line(all.slice(turn, turn + 1)) : line(all);
-    return screen.write(`\r${shown.slice(0, room)}\x1b[K`);
+    const shown = line(all).length > width ? line(all.slice(turn, turn + 1)) : line(all);
+    return screen.write(`\r${shown.slice(0, width)}\x1b[K`);
   };
   const tick = () => {
     clearInterval(timer);
@@ -39,22 +39,22 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
   };
 
   const say = (text: string): void => {
-    wipe();
+    clearLine();
     screen.write(`${sinceStart()} ${text}\n`);
     if (screen.isTTY) draw();
   };
 
   const step = async <T>(text: string, work: () => Promise<T> | T, next?: () => string | undefined): Promise<T> => {
-    const mine: RunningStep = { text, since: Date.now(), next };
+    const current: RunningStep = { text, since: Date.now(), next };
     if (!screen.isTTY) say(`${text} …`);
-    running.add(mine);
+    running.add(current);
     if (running.size === 1) tick();
     if (screen.isTTY) draw();
     const end = (how: string) => {
-      wipe();
-      running.delete(mine);
+      clearLine();
+      running.delete(current);
       if (running.size === 0) tick();
-      say(`${text}: ${how} ${formatDuration((Date.now() - mine.since) / 1000)}`);
+      say(`${text}: ${how} ${formatDuration((Date.now() - current.since) / 1000)}`);
     };
     try {
       const result = await work();
@@ -71,10 +71,10 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
 const isStopped = (error: unknown): boolean => error instanceof Error && ["Stopped", "AbortError"].includes(error.name);
 
 /** Formats the status line: `building a (12 s), installing b (3.0 s); next: c`. */
-function runningStepsInWords(running: readonly RunningStep[], now: number): string {
+function formatRunningSteps(running: readonly RunningStep[], now: number): string {
   const next = new Set(running.map((step) => step.next?.()).filter((text) => text !== undefined));
-  const under = running.map(({ text, since }) => `${text} (${formatDuration((now - since) / 1000)})`).join(", ");
-  return next.size === 0 ? under : `${under}; next: ${[...next].join(", ")}`;
+  const active = running.map(({ text, since }) => `${text} (${formatDuration((now - since) / 1000)})`).join(", ");
+  return next.size === 0 ? active : `${active}; next: ${[...next].join(", ")}`;
 }
 
 const sinceStart = (): string => `[${Math.round(process.uptime()).toString().padStart(3)} s]`;
@@ -104,7 +104,7 @@ export async function main(work: () => Promise<number | undefined>): Promise<voi
     const code = (await work()) ?? 0;
     process.exitCode ||= code;
   } catch (error) {
-    process.stderr.write(`${errorInWords(error)}\n`);
+    process.stderr.write(`${describeError(error)}\n`);
     process.exitCode = 1;
   }
 }
@@ -116,8 +116,8 @@ function outputFailed(error: NodeJS.ErrnoException): void {
   process.exitCode = 1;
 }
 
-function errorInWords(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const forPeople = "syscall" in error || (error.name !== "Error" && !(error.name in globalThis));
-  return forPeople ? error.message : (error.stack ?? error.message);
+  const isExpected = "syscall" in error || (error.name !== "Error" && !(error.name in globalThis));
+  return isExpected ? error.message : (error.stack ?? error.message);
 }

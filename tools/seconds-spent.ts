@@ -30,6 +30,8 @@ export function secondsSpentIn(path: string, total: number): SecondsSpent {
   const timings = lines.map((line) => JSON.parse(line) as Timing);
   const ofSteps = timings.filter(({ of }) => of === "step");
   const [steps, atHosts] = [secondsCovered(ofSteps), secondsCovered(timings)];
-  const byStep = new Map([...groupBy(ofSteps, ({ what }) => what)].map(([what, some]) => [what, secondsCovered(some)]));
+  const byStep = new Map(
+    [...groupBy(ofSteps, ({ what }) => what)].map(([what, group]) => [what, secondsCovered(group)]),
+  );
   return { steps, looks: atHosts - steps, engine: total - atHosts, byStep };
 }

@@ -4,9 +4,9 @@ import { isInFuture } from "../../providers/backup/sets.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import {
   pluralize,
-  dashedItems,
+  wrapBullets,
   daysBetween,
-  minuteInUtc,
+  formatUtcMinute,
   pageColumns,
   shortNames,
   wrapText,
@@ -18,7 +18,7 @@ import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
-const head = ["", "retire it?", "API", "etcd", "pools", "certificates", "backup"] as const;
+const columnTitles = ["", "retire it?", "API", "etcd", "pools", "certificates", "backup"] as const;
 
 function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
   const short = shortNames(hosts.map(({ name }) => name));
@@ -26,7 +26,7 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
     const answer = masters.find(({ name }) => name === host.name);
     return [
       short[at] ?? host.name,
-      answer === undefined ? "?" : answerInWords(answer),
+      answer === undefined ? "?" : describeAnswer(answer),
       host.api === "ready" ? "ready" : "not ready",
       host.etcd,
       poolsOf(host),
@@ -36,7 +36,7 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
   });
 }
 
-const answerInWords = ({ answer, seconds }: RetirementAnswer): string =>
+const describeAnswer = ({ answer, seconds }: RetirementAnswer): string =>
   seconds === undefined ? answer : `${answer}, ${formatDuration(seconds, "estimate")}`;
 
 function poolsOf({ pools }: HostState): string {
@@ -62,29 +62,29 @@ function ageOf(made: string, at: string | undefined): string {
 function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed, notTried, damaged } = drills;
-  const told = ({ at, set, says }: DrillSummary): string => {
+  const describe = ({ at, set, says }: DrillSummary): string => {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
-    return `${minuteInUtc(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${says}`;
+    return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${says}`;
   };
   const never = failed === undefined ? [`never here: \`${ownCommand("drill")}\` tries it`] : [];
   const withoutPass = damaged === undefined ? never : [`unknown: ${damaged}`];
   return [
-    ...(notTried === undefined ? [] : [`NOT TRIED ${told(notTried)}`]),
-    ...(failed === undefined ? [] : [`FAILED ${told(failed)}`]),
-    ...(passed === undefined ? withoutPass : [told(passed)]),
+    ...(notTried === undefined ? [] : [`NOT TRIED ${describe(notTried)}`]),
+    ...(failed === undefined ? [] : [`FAILED ${describe(failed)}`]),
+    ...(passed === undefined ? withoutPass : [describe(passed)]),
   ];
 }
 
 /** Groups the lines by the masters that they apply to. Each line appears once, in order of first occurrence. */
-function byMasters(
+function groupByMasters(
   masters: readonly RetirementAnswer[],
-  of: (answer: RetirementAnswer) => readonly string[],
+  linesOf: (answer: RetirementAnswer) => readonly string[],
   title: (names: string) => string,
 ): PageSection[] {
   const groups = new Map<string, string[]>();
-  for (const line of new Set(masters.flatMap(of))) {
-    const some = masters.filter((answer) => of(answer).includes(line)).map(({ name }) => name);
-    const names = some.length === masters.length && some.length > 1 ? "any of them" : some.join(", ");
+  for (const line of new Set(masters.flatMap(linesOf))) {
+    const affected = masters.filter((answer) => linesOf(answer).includes(line)).map(({ name }) => name);
+    const names = affected.length === masters.length && affected.length > 1 ? "any of them" : affected.join(", ");
     groups.set(names, [...(groups.get(names) ?? []), line]);
   }
   return [...groups].map(([names, lines]) => ({ title: title(names), lines }));
@@ -109,7 +109,7 @@ function dependentLines(masters: readonly RetirementAnswer[]): string[] {
 function sectionsOf(diagnosis: Diagnosis): PageSection[] {
   const { masters } = diagnosis;
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
-  const accept = byMasters(
+  const accept = groupByMasters(
     masters,
     (answer) => (answer.accept === undefined ? [] : [answer.accept]),
     (names) =>
@@ -117,7 +117,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
   );
   return [
     { title: "Degraded masters", lines: diagnosis.hosts.flatMap(({ faults }) => faults.map(formatFault)) },
-    ...byMasters(
+    ...groupByMasters(
       masters,
       (answer) => answer.against,
       (names) => `Against retiring ${names}`,
@@ -131,13 +131,13 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
 }
 
 export function diagnosisText(diagnosis: Diagnosis): string {
-  const rows = [[...head], ...rowsOf(diagnosis)];
-  const widths = head.map((_, at) => Math.max(...rows.map((row) => (row[at] ?? "").length)));
+  const rows = [[...columnTitles], ...rowsOf(diagnosis)];
+  const widths = columnTitles.map((_, at) => Math.max(...rows.map((row) => (row[at] ?? "").length)));
   const table = rows.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}`.trimEnd());
   const sections = sectionsOf(diagnosis).flatMap(({ title, lines, verbatim }) => [
     "",
     ...wrapText(`${title}:`, pageColumns),
-    ...(verbatim ? lines : dashedItems(lines, 2)),
+    ...(verbatim ? lines : wrapBullets(lines, 2)),
   ]);
   return `${[diagnosis.standing, "", ...table, ...sections].map((line) => escapeControls(line)).join("\n")}\n`;
 }
@@ -166,8 +166,8 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
     html`<h1>${title}</h1>
       <p>
         ${diagnosis.standing}<br />Looked at
-        <time datetime="${diagnosis.made}">${minuteInUtc(diagnosis.made)}</time>
+        <time datetime="${diagnosis.made}">${formatUtcMinute(diagnosis.made)}</time>
       </p>
-      ${htmlTable(["Master", ...head.slice(1)], cells)} ${sections}${htmlList("Other names", names)}`,
+      ${htmlTable(["Master", ...columnTitles.slice(1)], cells)} ${sections}${htmlList("Other names", names)}`,
   );
 }

@@ -1,7 +1,7 @@
 /** The result of `doctor`: the state of each master, and whether it could be retired now. */
 import { z } from "zod";
 import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-drills.ts";
-import { isServerUp, switchableLines } from "../../providers/cluster/haproxy/server-state.ts";
+import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/server-state.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
@@ -11,7 +11,7 @@ import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
-import { etcdNow } from "../../providers/engine/pages/cluster-status.ts";
+import { currentEtcdMembers } from "../../providers/engine/pages/cluster-status.ts";
 import { outlineOf } from "../../providers/engine/pages/outline.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";
@@ -83,15 +83,15 @@ export function retirementOf(name: string, settings: Settings): Change {
 }
 
 /** Checks whether this master could be retired. Refusals that remain after accepting all risks need a repair. */
-export function answerFor(
+export function checkRetirement(
   name: string,
   world: World,
   change: Change,
   secondsOf: (step: Step) => number,
 ): RetirementAnswer {
   const before = allWithRole(change, "master");
-  const judged = runPreflightChecks(world, change, before);
-  const against = [...judged.refusals, ...judged.passing];
+  const result = runPreflightChecks(world, change, before);
+  const against = [...result.refusals, ...result.passing];
   const { acknowledge } = change.settings;
   // Never suggest accepting the risk of an unreachable host (it may still be running), of a member that is down (it
   // needs repair), or of a check that could not run.
@@ -102,9 +102,9 @@ export function answerFor(
     ...change,
     settings: { ...change.settings, acknowledge: [...acknowledge, ...risks] },
   };
-  const again = risks.length === 0 ? judged : runPreflightChecks(world, accepted, before);
-  const faults = [...again.refusals, ...again.passing];
-  const { notes, routine = [], left = [], degraded = [], dependents } = again;
+  const withRisks = risks.length === 0 ? result : runPreflightChecks(world, accepted, before);
+  const faults = [...withRisks.refusals, ...withRisks.passing];
+  const { notes, routine = [], left = [], degraded = [], dependents } = withRisks;
   const seconds =
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
   return {
@@ -136,7 +136,7 @@ function retirementSeconds(
 
 /** @param backups the time of each host's newest complete backup on this machine, in ms since the epoch */
 export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
-  const members = etcdNow(world, change) ?? [];
+  const members = currentEtcdMembers(world, change) ?? [];
   const [allFaults, cordoned] = [findMasterFaults(world, change), cordonedMasters(world, change)];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
@@ -170,7 +170,7 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
 function poolState(balancer: string, name: string, world: World, change: Change): HostState["pools"][string] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.stats === undefined) return "unknown";
-  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+  const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
   const rows = facts.stats;
   if (lines.length === 0) return "not there";
   return lines.every((line) => isServerUp(rows, line)) ? "up" : "not up";

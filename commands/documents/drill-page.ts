@@ -3,10 +3,10 @@ import type { BootedSet, DrillReport } from "../../providers/backup/drill/report
 import { isInFuture } from "../../providers/backup/sets.ts";
 import {
   pluralize,
-  dashedItems,
+  wrapBullets,
   daysBetween,
   labelledItems,
-  minuteInUtc,
+  formatUtcMinute,
 } from "../../providers/engine/pages/layout.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
@@ -23,7 +23,7 @@ function titleOf({ set, result, booted }: DrillReport): string {
     : `The backup ${set} boots: ready after ${formatDuration(booted.seconds, "estimate")}`;
 }
 
-function ageInWords(from: string, to: string): string {
+function describeAge(from: string, to: string): string {
   if (isInFuture(Date.parse(from), Date.parse(to))) return "which is in the future";
   const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);
   if (hours < 1) return "less than an hour ago";
@@ -34,13 +34,13 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
   const newer: LabelledLines = ["passed over", passedOver.slice(0, 3)];
   if (booted === undefined) return [["because", [cause ?? ""]], newer];
   const { master, member, revision, takenAt, versions, programsFrom, memory, todayUnknown } = booted;
-  const who = master === member ? `API and etcd of ${master}` : `the API of ${master}, the etcd of ${member}`;
+  const source = master === member ? `API and etcd of ${master}` : `the API of ${master}, the etcd of ${member}`;
   return [
-    ["revision", [`${revision}, of ${minuteInUtc(takenAt)}, ${ageInWords(takenAt, made)}`]],
+    ["revision", [`${revision}, of ${formatUtcMinute(takenAt)}, ${describeAge(takenAt, made)}`]],
     [
       "booted",
       [
-        `${who}, closed off, in ${Math.round(memory / 2 ** 20)} MiB; all ${files.length} files of the set are as they were taken`,
+        `${source}, closed off, in ${Math.round(memory / 2 ** 20)} MiB; all ${files.length} files of the set are as they were taken`,
       ],
     ],
     ["programs", [`${versions.join(", ")}; from ${programsFrom}`]],
@@ -51,23 +51,26 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
 
 /** Lists the certificates, grouped by expiry date. */
 const certificateLines = ({ certificates }: BootedSet, made: string): string[] =>
-  [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, some]) => {
-    const left = daysBetween(made, some[0].ends);
-    const names = some.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
+  [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, group]) => {
+    const left = daysBetween(made, group[0].ends);
+    const names = group.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
     const soon = left > 90 ? "" : ` (${pluralize(left, "day")} left)`;
     return `${left < 0 ? `ENDED ${day}` : `until ${day}${soon}`}: ${names.join(", ")}`;
   });
 
 /** Matches the packages that a replacement machine must have in the same version. */
-const decisivePackage = /^(?:origin|atomic-openshift|etcd|docker|cri-o|containerd|flannel)(?:-node)?[- ]\d/;
+const criticalPackage = /^(?:origin|atomic-openshift|etcd|docker|cri-o|containerd|flannel)(?:-node)?[- ]\d/;
 
 /** Lists what a real restore needs in addition to the backup, with at most `maxNames` names in each list. */
-function lackLines({ lacks: { packages, images, absent, leftOut, others } }: BootedSet, most: number): string[] {
-  const decisive = packages.filter((name) => decisivePackage.test(name));
+function prerequisiteLines(
+  { lacks: { packages, images, absent, leftOut, others } }: BootedSet,
+  maxNames: number,
+): string[] {
+  const critical = packages.filter((name) => criticalPackage.test(name));
   const listed = (what: string, all: readonly string[]): string[] =>
-    all.length === 0 ? [] : [`${what}: ${truncatedList(all, most)}`];
+    all.length === 0 ? [] : [`${what}: ${truncatedList(all, maxNames)}`];
   return [
-    `${pluralize(packages.length, "package")} (packages.txt in the archive)${decisive.length === 0 ? "" : `, among them ${truncatedList(decisive, most)}`}`,
+    `${pluralize(packages.length, "package")} (packages.txt in the archive)${critical.length === 0 ? "" : `, among them ${truncatedList(critical, maxNames)}`}`,
     ...listed("images", images),
     ...listed("not on the master", absent),
     ...listed("not saved", leftOut),
@@ -75,7 +78,7 @@ function lackLines({ lacks: { packages, images, absent, leftOut, others } }: Boo
   ];
 }
 
-const todayCell = ({ backup, today }: BootedSet["objects"][number]): string =>
+const liveCountCell = ({ backup, today }: BootedSet["objects"][number]): string =>
   today === undefined
     ? "?"
     : today === backup
@@ -88,7 +91,7 @@ function objectLines({ objects }: BootedSet): string[] {
   const shown = objects.filter(({ backup, today = 0 }) => backup + today > 0);
   return [
     row("objects", "backup", "today"),
-    ...shown.map((object) => row(`  ${object.kind}`, String(object.backup), todayCell(object))),
+    ...shown.map((object) => row(`  ${object.kind}`, String(object.backup), liveCountCell(object))),
   ];
 }
 
@@ -101,7 +104,7 @@ export function drillText(report: DrillReport): string {
     ...labelledItems("certificates", certificateLines(booted, made)),
     "",
     "    a real restore needs besides:",
-    ...dashedItems(lackLines(booted, 3), 6),
+    ...wrapBullets(prerequisiteLines(booted, 3), 6),
   ];
   const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
   return `${[titleOf(report), "", ...facts, ...(details ?? [])].map((line) => escapeControls(line)).join("\n")}\n`;
@@ -117,7 +120,7 @@ export function drillProblems(report: DrillReport): string {
 
 export function drillHtml(report: DrillReport): string {
   const { booted, made, files } = report;
-  const facts = [["date", [minuteInUtc(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
+  const facts = [["date", [formatUtcMinute(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
     lines.map(
       (line) =>
         html`<tr>
@@ -131,7 +134,7 @@ export function drillHtml(report: DrillReport): string {
       html`<tr>
         <th scope="row">${object.kind}</th>
         <td>${object.backup}</td>
-        <td>${todayCell(object)}</td>
+        <td>${liveCountCell(object)}</td>
       </tr>`,
   );
   const details =
@@ -140,7 +143,7 @@ export function drillHtml(report: DrillReport): string {
       : html`<h2>Objects</h2>
           ${htmlTable(["Kind", "In the backup", "Today"], objects)}
           ${htmlList("Certificates", certificateLines(booted, made))}
-          ${htmlList("A real restore needs besides", lackLines(booted, 100))}`;
+          ${htmlList("A real restore needs besides", prerequisiteLines(booted, 100))}`;
   return htmlPage(
     titleOf(report),
     html`<h1>${titleOf(report)}</h1>

@@ -10,7 +10,7 @@ import { kubeletCertificatePaths } from "../../providers/cluster/master/certific
 import { type ItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import type { World } from "../../providers/engine/model/world.ts";
-import { pluralize, daysBetween, firstItems } from "../../providers/engine/pages/layout.ts";
+import { pluralize, daysBetween, truncateItems } from "../../providers/engine/pages/layout.ts";
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { ifKnown } from "../../providers/formats/facts.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
@@ -73,7 +73,7 @@ export function driftAndCertificates(
 }
 
 /** Truncates a list, because a cluster may have hundreds of kubelets. */
-const limited = (lines: readonly string[]): string[] => firstItems(lines, 20, "`--json` lists all");
+const limitLines = (lines: readonly string[]): string[] => truncateItems(lines, 20, "`--json` lists all");
 
 /** Returns one line for each certificate, even if several files or hosts have it. */
 function expiryLines({ expiringCertificates }: DriftAndCertificates, made: string): string[] {
@@ -89,16 +89,16 @@ function expiryLines({ expiringCertificates }: DriftAndCertificates, made: strin
   const kubeletPaths: readonly string[] = Object.values(kubeletCertificatePaths);
   const hasKubelet = expiringCertificates.some(({ path }) => kubeletPaths.includes(path));
   const renewal = "a kubelet requests a new certificate before its old one expires, and the request must be approved";
-  return [...limited(lines), ...(hasKubelet ? [renewal] : [])];
+  return [...limitLines(lines), ...(hasKubelet ? [renewal] : [])];
 }
 
 function requestLines({ pendingCertificateRequests: requests }: DriftAndCertificates): string[] {
-  const lines = [...groupBy(requests, ({ requestor }) => requestor)].map(([requestor, some]) => {
-    const names = some.map(({ name }) => name);
+  const lines = [...groupBy(requests, ({ requestor }) => requestor)].map(([requestor, group]) => {
+    const names = group.map(({ name }) => name);
     return `${requestor}: ${truncatedList(names, 2)}`;
   });
   const advice = "check each with `oc describe csr <name>`, then run `oc adm certificate approve <name>`";
-  return lines.length === 0 ? [] : [...limited(lines), advice];
+  return lines.length === 0 ? [] : [...limitLines(lines), advice];
 }
 
 export const findingSections = (
@@ -111,5 +111,5 @@ export const findingSections = (
   },
   { title: `Certificates that expire within ${expiryWarningDays} days`, lines: expiryLines(findings, made) },
   { title: "Pending certificate requests", lines: requestLines(findings) },
-  { title: "Not checked", lines: limited(findings.unchecked) },
+  { title: "Not checked", lines: limitLines(findings.unchecked) },
 ];

@@ -43,9 +43,9 @@ export function htmlList(title: string, items: readonly string[]): Markup {
 }
 
 /** @param numberColumn the heading of an additional last column, which is right-aligned */
-export function htmlTable(columns: readonly string[], rows: readonly Markup[], numbers?: string): Markup {
+export function htmlTable(columns: readonly string[], rows: readonly Markup[], numberColumn?: string): Markup {
   const headings = columns.map((column) => html`<th scope="col">${column}</th>`);
-  if (numbers !== undefined) headings.push(html`<th scope="col" class="time">${numbers}</th>`);
+  if (numberColumn !== undefined) headings.push(html`<th scope="col" class="time">${numberColumn}</th>`);
   return html`<table>
     <thead>
       <tr>

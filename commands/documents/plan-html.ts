@@ -1,6 +1,6 @@
 /** Renders a plan as one HTML file for a change board. It suits desktops, phones, printing and screen readers. */
-import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/engine/pages/document.ts";
-import { minuteInUtc, shortNames } from "../../providers/engine/pages/layout.ts";
+import { type PlanDocument, type StepDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
+import { formatUtcMinute, shortNames } from "../../providers/engine/pages/layout.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
@@ -8,14 +8,14 @@ import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTabl
 export function planHtml(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds, made } = plan;
   const about =
-    parts.length === 0 ? emptyMarkup : html`<br />About ${formatDuration(seconds, "estimate")}${wayBackIn(plan)}.`;
+    parts.length === 0 ? emptyMarkup : html`<br />About ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}.`;
   const body = html`<h1>${title}</h1>
     ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${warning}</p>`)}
     <p>${standing}${about}</p>
-    <p>Plan <code>${plan.plan}</code>, made <time datetime="${made}">${minuteInUtc(made)}</time></p>
+    <p>Plan <code>${plan.plan}</code>, made <time datetime="${made}">${formatUtcMinute(made)}</time></p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}
     ${htmlList("Left to you", plan.leftToYou)}${htmlList("To know", plan.toKnow)}
-    ${htmlList("Risks that are accepted", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepsInFull(plan)}
+    ${htmlList("Risks that are accepted", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepDetails(plan)}
     ${
       parts.length === 0
         ? emptyMarkup
@@ -40,19 +40,19 @@ function stepsTable({ parts }: PlanDocument): Markup {
     ${htmlTable(["#", "What", "Where"], rows, "Time")}`;
 }
 
-function stepsInFull({ parts }: PlanDocument): Markup {
+function stepDetails({ parts }: PlanDocument): Markup {
   const sections = parts.map(
     ({ what, steps, open }, at) =>
       html`<h3 id="step-${at + 1}">${at + 1} ${what}</h3>
         <ol>
-          ${[...open.map((item) => html`<li>${item}</li>`), ...steps.map(stepOf)]}
+          ${[...open.map((item) => html`<li>${item}</li>`), ...steps.map(renderStep)]}
         </ol> `,
   );
   return html`<h2>Every file and command</h2>
     ${sections}`;
 }
 
-function stepOf({ host, title, commands, notes, files }: StepDocument): Markup {
+function renderStep({ host, title, commands, notes, files }: StepDocument): Markup {
   const summary = html`<strong>${host}</strong>: ${title}`;
   if (commands.length + notes.length + files.length === 0) return html`<li>${summary}</li>`;
   return html`<li>
@@ -65,7 +65,7 @@ function stepOf({ host, title, commands, notes, files }: StepDocument): Markup {
   </li> `;
 }
 
-const mostNodeBoxes = 12;
+const maxNodeBoxes = 12;
 
 /** Draws the cluster before and after the change, with one box for each host. */
 function clusterDrawing({ cluster, title }: PlanDocument): Markup {
@@ -87,8 +87,8 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
           ${items}
         </ul>`;
   const box = (name: string, role: string): Markup => html`<li>${short.get(name) ?? name}<small>${role}</small></li>`;
-  const above = balancers.map((name) => box(name, "load balancer"));
-  const below = (isAfter: boolean): Markup[] =>
+  const balancerBoxes = balancers.map((name) => box(name, "load balancer"));
+  const etcdBoxes = (isAfter: boolean): Markup[] =>
     etcd.flatMap((name) =>
       !membersLeave.includes(name) ? [box(name, "etcd")] : isAfter ? [] : [box(name, "etcd, leaves")],
     );
@@ -99,29 +99,29 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
         const isMember = isAfter
           ? membersJoin.includes(name) || (etcd !== "none" && !membersLeave.includes(name))
           : etcd !== "none";
-        const has = !isMember ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
+        const roles = !isMember ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
         return html`<li class="${leaves ? "leaves" : "stays"}">
-          ${short.get(name) ?? name}<small>${has}${leaves ? ", leaves" : ""}</small>
+          ${short.get(name) ?? name}<small>${roles}${leaves ? ", leaves" : ""}</small>
         </li>`;
       });
   // The plan lists only the leaving nodes, so the "Afterwards" figure shows no nodes.
-  const boxed = nodesLeave.length > mostNodeBoxes ? nodesLeave.slice(0, mostNodeBoxes - 1) : nodesLeave;
+  const boxed = nodesLeave.length > maxNodeBoxes ? nodesLeave.slice(0, maxNodeBoxes - 1) : nodesLeave;
   const nodeBoxes = [
     ...boxed.map((name) => html`<li class="leaves">${short.get(name) ?? name}<small>node, leaves</small></li>`),
     ...(boxed.length === nodesLeave.length
       ? []
       : [html`<li class="leaves">${nodesLeave.length - boxed.length} more<small>nodes, leave</small></li>`]),
   ];
-  const drawn = (when: string, isAfter: boolean): Markup =>
+  const figure = (when: string, isAfter: boolean): Markup =>
     html`<figure>
       <figcaption>${when}</figcaption>
-      ${row("Load balancers", above)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", below(isAfter))}
+      ${row("Load balancers", balancerBoxes)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", etcdBoxes(isAfter))}
       ${row("Nodes that leave", isAfter ? [] : nodeBoxes)}
     </figure> `;
   const changes =
     masters.some(({ leaves }) => leaves) ||
     membersLeave.length + membersJoin.length + mastersReturn.length + nodesLeave.length > 0;
   return html`<div class="cluster" role="group" aria-label="${title}: the cluster">
-    ${drawn("Today", false)}${changes ? drawn("Afterwards", true) : emptyMarkup}
+    ${figure("Today", false)}${changes ? figure("Afterwards", true) : emptyMarkup}
   </div>`;
 }

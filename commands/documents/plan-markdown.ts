@@ -1,5 +1,5 @@
 /** Renders a plan as Markdown, for a ticket or a merge request. */
-import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/engine/pages/document.ts";
+import { type PlanDocument, type StepDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 
 /** Escapes Markdown and HTML syntax, and joins the text into one line. */
@@ -26,30 +26,30 @@ export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds } = plan;
   const warned = warnings.map((warning) => `> **Warning:** ${escapeMarkdown(warning)}\n\n`).join("");
   const head = `# ${escapeMarkdown(title)}\n\n${warned}${escapeMarkdown(standing)}\n`;
-  const about = `\nAbout ${formatDuration(seconds, "estimate")}${wayBackIn(plan)}. Plan \`${plan.plan}\`.\n`;
-  const below =
+  const about = `\nAbout ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}. Plan \`${plan.plan}\`.\n`;
+  const lists =
     list("Left to you", plan.leftToYou) + list("To know", plan.toKnow) + list("Risks that are accepted", plan.accepted);
-  if (parts.length === 0) return `${head}${below}`;
+  if (parts.length === 0) return `${head}${lists}`;
   const rows = parts.map(
     ({ what, on, seconds }, at) =>
       `| ${at + 1} | ${escapeMarkdown(what)} | ${escapeMarkdown(on)} | ${formatDuration(seconds, "estimate")} |\n`,
   );
-  const whole = parts.map(
+  const details = parts.map(
     ({ what, steps, open }, at) =>
-      `\n### ${at + 1} ${escapeMarkdown(what)}\n\n${[...open.map((item) => `1. ${escapeMarkdown(item)}\n`), ...steps.map(stepOf)].join("")}`,
+      `\n### ${at + 1} ${escapeMarkdown(what)}\n\n${[...open.map((item) => `1. ${escapeMarkdown(item)}\n`), ...steps.map(renderStep)].join("")}`,
   );
   return `${head}${about}
 | # | what | where | time |
 | --- | --- | --- | --- |
-${rows.join("")}${below}
+${rows.join("")}${lists}
 ## Every file and command
-${whole.join("")}
+${details.join("")}
 To do exactly this:
 
 ${fenced(command, "sh")}`;
 }
 
-function stepOf({ host, title, commands, notes, files }: StepDocument): string {
+function renderStep({ host, title, commands, notes, files }: StepDocument): string {
   const blocks = [
     ...notes.map((note) => `   ${escapeMarkdown(note)}\n`),
     ...(commands.length === 0 ? [] : [fenced(commands.join("\n"), "sh", "   ")]),

@@ -1,9 +1,9 @@
 /** Renders a run as audit evidence: who ran it and when, the approved plan, steps, backups and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
-import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
-import { changesOfRun, whoRan } from "../../providers/remote/record/show.ts";
-import { type RecordProof, unreadInWords } from "../recorded-lines.ts";
+import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
+import { changesOfRun, describeRunUser } from "../../providers/remote/record/show.ts";
+import { type RecordVerification, describeUnreadLines } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 /** A backup that a run took, as described by its manifest. */
@@ -22,14 +22,14 @@ export interface RunEvidence {
   /** The SHA-256 of these runs' lines in the transcript, and the number of those lines. */
   readonly digest: { readonly sha256: string; readonly lines: number };
   /** The result of checking that these lines have not been altered. */
-  readonly proof: RecordProof;
+  readonly proof: RecordVerification;
   /** The number of lines in the whole transcript that are truncated or were not written by this program. */
   readonly unread: number;
 }
 
-const time = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
-const took = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
-const list = (names: readonly string[] = []): string => (names.length === 0 ? "nobody" : names.join(", "));
+const formatTime = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
+const formatSeconds = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
+const formatNames = (names: readonly string[] = []): string => (names.length === 0 ? "nobody" : names.join(", "));
 /** Looks for spaces instead of counting items, because a host's journal stores a long list as a single string. */
 const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
 
@@ -61,22 +61,22 @@ export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: Ru
       ${proof.good && proof.sealed ? "Each line seals the one before it in its run, and no seal is broken." : emptyMarkup}
     </p>
     ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}
-    ${unreadInWords(unread).map((text) => html`<p>In the whole record, ${text}.</p>`)}`;
+    ${describeUnreadLines(unread).map((text) => html`<p>In the whole record, ${text}.</p>`)}`;
   return htmlPage(title, body);
 }
 
 function runSection(run: RecordedRun, isAlive: boolean): Markup {
   const { begin, end } = run;
   const facts: (readonly [string, string])[] = [
-    ["Who", whoRan(run)],
-    ["Began", time(begin?.at ?? run.last)],
-    ["Ended", `${time(end?.at ?? run.last)}: ${runEndInWords(run, isAlive)}`],
+    ["Who", describeRunUser(run)],
+    ["Began", formatTime(begin?.at ?? run.last)],
+    ["Ended", `${formatTime(end?.at ?? run.last)}: ${describeRunEnd(run, isAlive)}`],
     ["Approved plan", begin?.plan ?? "none was named"],
     ["Program", begin?.program ?? "unknown"],
-    ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), list(hosts)] as const),
-    ["Masters before", list([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
-    ["Masters to stay", list(begin?.stays)],
-    ...(begin?.nodes === undefined ? [] : [["Nodes to retire", list(begin.nodes)] as const]),
+    ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), formatNames(hosts)] as const),
+    ["Masters before", formatNames([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
+    ["Masters to stay", formatNames(begin?.stays)],
+    ...(begin?.nodes === undefined ? [] : [["Nodes to retire", formatNames(begin.nodes)] as const]),
     ...run.hosts.flatMap(({ state, reason }) => (state === "booted" ? [["Backups booted", reason] as const] : [])),
   ];
   const all = [...run.steps.values()];
@@ -90,7 +90,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
         ${escapeControls(step.title)}${done?.reason === undefined ? emptyMarkup : html`<br />${escapeControls(done.reason)}`}
       </td>
       <td>${result}</td>
-      <td class="time">${took(done?.seconds)}</td>
+      <td class="time">${formatSeconds(done?.seconds)}</td>
     </tr> `;
   });
   return html`<h2>Run ${run.run}</h2>

@@ -3,8 +3,8 @@ import type { FollowUpAction } from "../../providers/checks/follow-up/action.ts"
 import type { FollowUpReport, ReportedHost } from "../../providers/checks/follow-up/report.ts";
 import {
   pluralize,
-  dashedItems,
-  minuteInUtc,
+  wrapBullets,
+  formatUtcMinute,
   pageColumns,
   shortNames,
   wrapText,
@@ -13,7 +13,7 @@ import { ownCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
-const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {
+const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   checked: "checked",
   off: "does not answer",
   unchecked: "could not be checked",
@@ -25,7 +25,7 @@ const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {
 
 /** Omits the reason for an unchecked host, because the list of actions already gives it. */
 const statusOf = ({ state, reason }: ReportedHost): string =>
-  reason === undefined || state === "unchecked" ? stateInWords[state] : `${stateInWords[state]}: ${reason}`;
+  reason === undefined || state === "unchecked" ? stateLabels[state] : `${stateLabels[state]}: ${reason}`;
 
 function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string {
   if (hosts.length === 0) return `This stack has no retired host${forgotten ? " that can be checked" : ""}.`;
@@ -63,7 +63,7 @@ export function reportText(report: FollowUpReport): string {
     "",
     ...indented(action.title, `${at + 1}. `, "   "),
     ...scopeOf(action, report).flatMap((line) => indented(line, "   ", "       ")),
-    ...dashedItems(action.details, 3),
+    ...wrapBullets(action.details, 3),
     // Commands are never wrapped, so that they can be pasted.
     ...(action.commands.length === 0 ? [] : ["", ...action.commands.map((command) => `     ${command}`)]),
   ]);
@@ -97,7 +97,9 @@ export function reportHtml(report: FollowUpReport): string {
   return htmlPage(
     title,
     html`<h1>${title}</h1>
-      <p>${headlineOf(report)}<br />Checked at <time datetime="${report.made}">${minuteInUtc(report.made)}</time></p>
+      <p>
+        ${headlineOf(report)}<br />Checked at <time datetime="${report.made}">${formatUtcMinute(report.made)}</time>
+      </p>
       ${rows.length === 0 ? emptyMarkup : htmlTable(["Host", "Address", "Status"], rows)} ${actions}
       ${forgottenNotes(report).map((note) => html`<p>${note}</p>`)}`,
   );

@@ -2,7 +2,7 @@
 import type { ClusterFacts } from "../../providers/cluster/api/facts.ts";
 import { addressMatcher, commonPrefixLength, isIpLiteral } from "../../providers/formats/addresses.ts";
 
-export interface AskedHost {
+export interface QueriedHost {
   /** The value of `openshift_ip` in the inventory. */
   readonly own: string | undefined;
   /** The address that SSH uses. */
@@ -17,26 +17,27 @@ export interface AskedHost {
  * @param firstMasterIp the address against which closeness is measured
  */
 export function clusterAddress(
-  { own = "", ssh, addresses }: AskedHost,
+  { own = "", ssh, addresses }: QueriedHost,
   cluster: Pick<ClusterFacts, "nodes" | "endpoints"> | undefined,
-  near: string | undefined,
+  firstMasterIp: string | undefined,
 ): { address: string; guess?: string } {
-  const isOfHost = addressMatcher({ name: ssh, addresses });
-  const ofNodes = (cluster?.nodes ?? []).map((node) =>
+  const isHostAddress = addressMatcher({ name: ssh, addresses });
+  const addressesByNode = (cluster?.nodes ?? []).map((node) =>
     [node.address ?? "", ...(node.addresses ?? [])].filter(isIpLiteral),
   );
   // Secondary addresses, such as that of a bridge, may be the same on all Nodes.
-  const matching = ofNodes.filter((all) => all.some(isOfHost));
-  const ofNode = (matching.length === 1 ? matching[0] : matching.find(([first = ""]) => isOfHost(first))) ?? [];
-  const isOfEither = addressMatcher({ name: ssh, addresses: [...addresses, ...ofNode] });
-  const served = cluster?.endpoints.addresses.find(isOfEither);
+  const matching = addressesByNode.filter((all) => all.some(isHostAddress));
+  const nodeAddresses =
+    (matching.length === 1 ? matching[0] : matching.find(([first = ""]) => isHostAddress(first))) ?? [];
+  const isHostOrNodeAddress = addressMatcher({ name: ssh, addresses: [...addresses, ...nodeAddresses] });
+  const served = cluster?.endpoints.addresses.find(isHostOrNodeAddress);
   if (served !== undefined) return { address: served };
-  if (isIpLiteral(own) && (ofNode.length === 0 || isOfEither(own))) return { address: own };
-  const candidates = [...new Set(ofNode.length > 0 ? ofNode : [ssh, ...addresses].filter(isIpLiteral))];
+  if (isIpLiteral(own) && (nodeAddresses.length === 0 || isHostOrNodeAddress(own))) return { address: own };
+  const candidates = [...new Set(nodeAddresses.length > 0 ? nodeAddresses : [ssh, ...addresses].filter(isIpLiteral))];
   // Within the masters' /24 network, the first address wins, because a later one may be a floating IP.
-  const nearness = (address: string): number => Math.min(commonPrefixLength(address, near ?? "") ?? 0, 24);
-  const [address = ssh, ...others] = candidates.toSorted((a, b) => nearness(b) - nearness(a));
-  return others.length === 0 || nearness(address) === 24
+  const closeness = (address: string): number => Math.min(commonPrefixLength(address, firstMasterIp ?? "") ?? 0, 24);
+  const [address = ssh, ...others] = candidates.toSorted((a, b) => closeness(b) - closeness(a));
+  return others.length === 0 || closeness(address) === 24
     ? { address }
     : { address, guess: `a guess: it also has ${others.join(", ")}` };
 }

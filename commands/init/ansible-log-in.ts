@@ -4,11 +4,11 @@ import { isUnexpandedPath } from "../../providers/formats/inventory/ansible-cfg.
 import { connectionVariables, passwordVariables } from "../../providers/formats/inventory/variables.ts";
 import {
   type SshArguments,
-  bastionOfProxyCommand,
+  parseProxyBastion,
   isPortNumber,
   otherSshOptions,
-  readJumpHost,
-  readSshArguments,
+  parseJumpHost,
+  parseSshArguments,
 } from "../../providers/remote/ssh/arguments.ts";
 import type { Bastion } from "../../providers/remote/ssh/settings.ts";
 
@@ -35,25 +35,29 @@ export interface AnsibleAccess {
   readonly notTaken: readonly string[];
 }
 
-type ValueForm = Pick<RegExp, "test">;
+type ValuePattern = Pick<RegExp, "test">;
 
 /** @param valueOf returns a variable's value: "" if it is not set, and undefined if it is encrypted */
 export function ansibleAccess(name: string, valueOf: (variable: string) => string | undefined): AnsibleAccess {
   const notTaken: string[] = [];
-  const read = (what: keyof typeof connectionVariables, remedy: string, form: ValueForm = /^/): string | undefined => {
+  const read = (
+    what: keyof typeof connectionVariables,
+    remedy: string,
+    pattern: ValuePattern = /^/,
+  ): string | undefined => {
     const variable = connectionVariables[what].find((candidate) => valueOf(candidate) !== "");
     if (variable === undefined) return undefined;
     const value = valueOf(variable);
-    const flaw = valueFlaw(value, form);
-    if (flaw === undefined) return value;
-    notTaken.push(`${variable}, which ${flaw}: ${remedy}`);
+    const problem = valueProblem(value, pattern);
+    if (problem === undefined) return value;
+    notTaken.push(`${variable}, which ${problem}: ${remedy}`);
     return undefined;
   };
   const kinds = ["sshArgs", "commonArgs", "extraArgs"] as const;
-  const ssh = readSshArguments(kinds.map((kind) => read(kind, intoSshConfig) ?? "").join(" "));
+  const ssh = parseSshArguments(kinds.map((kind) => read(kind, sshConfigAdvice) ?? "").join(" "));
   const bastion = ssh && bastionOfArguments(ssh);
   const isWayUnknown =
-    bastion === undefined && kinds.some((kind) => mayNameProxy(valueOf(connectionVariables[kind][0])));
+    bastion === undefined && kinds.some((kind) => mayConfigureProxy(valueOf(connectionVariables[kind][0])));
   const user = read("user", "set ssh.user") ?? ssh?.options.get("user");
   const port = read("port", "set ssh.port", { test: isPortNumber }) ?? ssh?.options.get("port");
   const hasPort = port !== undefined && isPortNumber(port);
@@ -66,12 +70,12 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "set ssh.become") ?? "") && user !== "root";
   if (become) read("becomeMethod", "only `sudo -n` is used", /^(?:ansible\.builtin\.)?sudo$/);
   read("connection", "every host is reached by SSH", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
-  const others = ssh === undefined ? [] : otherSshOptions(ssh, takenOptions);
+  const others = ssh === undefined ? [] : otherSshOptions(ssh, importedOptions);
   if (ssh === undefined) notTaken.push("the arguments for ssh, which have a quote that is never closed: mend them");
-  if (others.length > 0) notTaken.push(`${others.join(", ")} of the arguments for ssh: ${intoSshConfig}`);
+  if (others.length > 0) notTaken.push(`${others.join(", ")} of the arguments for ssh: ${sshConfigAdvice}`);
   if (isWayUnknown)
     notTaken.push(
-      `its ProxyJump or ProxyCommand, which is not one plain bastion: set ssh.bastion, or ${intoSshConfig}`,
+      `its ProxyJump or ProxyCommand, which is not one plain bastion: set ssh.bastion, or ${sshConfigAdvice}`,
     );
   for (const variable of passwordVariables.filter((candidate) => valueOf(candidate) !== ""))
     notTaken.push(`${variable}: a key has to log in, and sudo has to work without a password`);
@@ -91,23 +95,23 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   };
 }
 
-const intoSshConfig = "write it into ~/.ssh/config, and set ssh.config to true";
-const takenOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
+const sshConfigAdvice = "write it into ~/.ssh/config, and set ssh.config to true";
+const importedOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
 
 /** An encrypted value may also configure a proxy, and so may a template that expands to whole options. */
-const mayNameProxy = (words: string | undefined): boolean =>
-  words === undefined || /proxy(?:jump|command)|(?:^|\s)(?:-J|\{[{%])/i.test(words);
+const mayConfigureProxy = (args: string | undefined): boolean =>
+  args === undefined || /proxy(?:jump|command)|(?:^|\s)(?:-J|\{[{%])/i.test(args);
 
-function valueFlaw(value: string | undefined, form: ValueForm): string | undefined {
+function valueProblem(value: string | undefined, pattern: ValuePattern): string | undefined {
   if (value === undefined) return "is encrypted";
   if (/\{[{%]/.test(value)) return "is a template";
-  return form.test(value) ? undefined : "has a value that cannot be used here";
+  return pattern.test(value) ? undefined : "has a value that cannot be used here";
 }
 
 function bastionOfArguments({ options }: SshArguments): Bastion | false | undefined {
   const [jump, command = ""] = [options.get("proxyjump"), options.get("proxycommand")];
   if ((jump ?? command) === "none") return false;
-  if (jump !== undefined) return readJumpHost(jump);
+  if (jump !== undefined) return parseJumpHost(jump);
   // `ssh bastion nc %h %p` is the older equivalent of `ssh -W %h:%p bastion`.
-  return bastionOfProxyCommand(command.replace(/ (["']?)(?:nc|ncat|netcat) %h %p\1$/, " -W %h:%p"));
+  return parseProxyBastion(command.replace(/ (["']?)(?:nc|ncat|netcat) %h %p\1$/, " -W %h:%p"));
 }

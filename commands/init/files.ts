@@ -45,10 +45,10 @@ const retireNodesHint =
 
 /** Renders Pulumi.<stack>.yaml. */
 export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {
-  const group = (key: string, some: readonly HostLine[], indent = "    "): string =>
-    some.length === 0
+  const group = (key: string, members: readonly HostLine[], indent = "    "): string =>
+    members.length === 0
       ? ""
-      : `${indent.slice(2)}${key}:\n${some.map((host) => `${indent}${hostLineText(host)}\n`).join("")}`;
+      : `${indent.slice(2)}${key}:\n${members.map((host) => `${indent}${hostLineText(host)}\n`).join("")}`;
   const ofKind = (wanted: InventoryGroup): HostLine[] => hosts.filter(({ kind }) => kind === wanted);
   const [masters, etcd, loadBalancers, nodes] = [
     ofKind("masters"),
@@ -87,8 +87,10 @@ function yamlFlow(value: unknown): string {
 /** Makes a path relative to the project or the home directory if possible, so that it also works for colleagues. */
 export function portablePath(path: string): string {
   const from = (folder: string, as: string): string | undefined => {
-    const way = relative(folder, path);
-    return way === "" || way.startsWith("..") || isAbsolute(way) ? undefined : `${as}/${way}`;
+    const relativePath = relative(folder, path);
+    return relativePath === "" || relativePath.startsWith("..") || isAbsolute(relativePath)
+      ? undefined
+      : `${as}/${relativePath}`;
   };
   return from(process.cwd(), ".") ?? from(homedir(), "~") ?? path;
 }

@@ -10,8 +10,8 @@ import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { type HostKeyCheck, hostKeyCheck, keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
 import { type HostKeyVerdict, keyType, lookupName } from "../../providers/remote/ssh/known-hosts.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
-import { askToConfirm } from "../command-line.ts";
-import { hostsAtOnce } from "./hosts.ts";
+import { promptToConfirm } from "../command-line.ts";
+import { initConcurrency } from "./hosts.ts";
 
 interface ScannedKey {
   readonly route: SshRoute;
@@ -31,17 +31,17 @@ export async function confirmedKeys(
   yes: boolean,
 ): Promise<string | undefined> {
   const hops = [...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values()];
-  const checks = await runConcurrently(hops, hostsAtOnce, (hop) => knownKeysOf(hop));
+  const checks = await runConcurrently(hops, initConcurrency, (hop) => knownKeysOf(hop));
   if (checks.every(({ types }) => types.length > 0)) return undefined;
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
   const confirmed = join(folder, "known_hosts");
   const connections = new Connections({ become: false });
   const scan = async (hop: SshRoute) =>
-    scanHostKey(connections, trusting(hop, confirmed), await knownKeysOf(hop, earlier));
+    scanHostKey(connections, withKnownHostsFile(hop, confirmed), await knownKeysOf(hop, earlier));
   try {
     writeFileSync(confirmed, "");
     for (const layer of groupBy(hops, (hop) => hopsOf(hop).length).values()) {
-      const scanned = (await runConcurrently(layer, hostsAtOnce, scan)).flat();
+      const scanned = (await runConcurrently(layer, initConcurrency, scan)).flat();
       await confirm(scanned, yes);
       for (const { route, key } of scanned)
         appendFileSync(confirmed, `${entryNames(route)} ${keyType(key) ?? ""} ${key.toString("base64")}\n`);
@@ -55,17 +55,18 @@ export async function confirmedKeys(
 
 const entryNames = ({ hostKey: { names, port } }: SshRoute): string =>
   names.map((name) => lookupName(name, port)).join(",");
-const hopInWords = ({ hostKey, address }: SshRoute): string => escapeControls(`${hostKey.names[0] ?? ""} (${address})`);
+const describeHop = ({ hostKey, address }: SshRoute): string =>
+  escapeControls(`${hostKey.names[0] ?? ""} (${address})`);
 
 /** A known_hosts file that does not exist yet counts as empty. */
 const knownKeysOf = ({ hostKey }: SshRoute, ...more: string[]): Promise<HostKeyCheck> =>
   hostKeyCheck({ ...hostKey, files: [...hostKey.files, ...more, "/dev/null"] });
 
 /** Returns the route with all host keys, including those of its bastions, looked up in this file. */
-const trusting = <Route extends SshRoute>(route: Route, file: string): Route => ({
+const withKnownHostsFile = <Route extends SshRoute>(route: Route, file: string): Route => ({
   ...route,
   hostKey: { ...route.hostKey, files: [file] },
-  ...(route.through && { through: trusting(route.through, file) }),
+  ...(route.through && { through: withKnownHostsFile(route.through, file) }),
 });
 
 async function scanHostKey(connections: Connections, route: SshRoute, check: HostKeyCheck): Promise<ScannedKey[]> {
@@ -74,7 +75,7 @@ async function scanHostKey(connections: Connections, route: SshRoute, check: Hos
     if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("what it sent is no key");
     return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
   } catch (error) {
-    console.log(`${hopInWords(route)} showed no host key: ${escapeControls(messageOf(error))}`);
+    console.log(`${describeHop(route)} showed no host key: ${escapeControls(messageOf(error))}`);
     return check.keys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
   }
 }
@@ -84,15 +85,15 @@ async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<vo
   if (wrong.length > 0)
     throw new Refusal(
       "known-hosts",
-      `${wrong.map(({ route }) => hopInWords(route)).join(", ")}: the host key is another than the known one: find out why before anything else is done`,
+      `${wrong.map(({ route }) => describeHop(route)).join(", ")}: the host key is another than the known one: find out why before anything else is done`,
     );
-  const news = scanned.filter(({ verdict }) => verdict === "unknown");
-  if (news.length === 0) return;
+  const unknownKeys = scanned.filter(({ verdict }) => verdict === "unknown");
+  if (unknownKeys.length === 0) return;
   console.log(
     "These hosts are not in known_hosts yet. Compare with `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on each:",
   );
-  for (const { route, key } of news)
-    console.log(`  ${hopInWords(route)}  ${keyType(key) ?? ""}  ${keyFingerprint(key)}`);
-  if (!yes && !(process.stdin.isTTY && (await askToConfirm("Are these the hosts' own?"))))
+  for (const { route, key } of unknownKeys)
+    console.log(`  ${describeHop(route)}  ${keyType(key) ?? ""}  ${keyFingerprint(key)}`);
+  if (!yes && !(process.stdin.isTTY && (await promptToConfirm("Are these the hosts' own?"))))
     throw new Refusal("known-hosts", "nothing was written: the host keys were not confirmed");
 }

@@ -6,7 +6,7 @@ import { ansibleHostIn, declarationsOfName } from "../../providers/formats/inven
 import { variableOf } from "../../providers/formats/inventory/model/resolve.ts";
 import { valueAsText } from "../../providers/formats/inventory/variables.ts";
 import { truncatedList } from "../../providers/formats/text/quote.ts";
-import { administratorsEnvironment } from "../../providers/remote/machine/local-host.ts";
+import { userEnvironment } from "../../providers/remote/machine/local-host.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
 import { renderTemplates } from "./templates.ts";
@@ -21,7 +21,7 @@ const groupOfKind = [
 export type InventoryGroup = (typeof groupOfKind)[number][0];
 
 /** The number of hosts that are queried concurrently. */
-export const hostsAtOnce = 20;
+export const initConcurrency = 20;
 
 export interface InventoryHost extends AnsibleAccess {
   /** The host lists of the configuration in which the host is declared. */
@@ -60,8 +60,8 @@ export function hostsOfInventory(
   const listings = groupOfKind.flatMap(([kind, group]) =>
     (resolved.groups.get(group)?.hosts ?? []).map((name) => ({ kind, name })),
   );
-  const environment = administratorsEnvironment();
-  return [...groupBy(listings, ({ name }) => name)].flatMap(([name, some]): InventoryHost[] => {
+  const environment = userEnvironment();
+  return [...groupBy(listings, ({ name }) => name)].flatMap(([name, entries]): InventoryHost[] => {
     const host = resolved.hosts.get(name);
     if (host === undefined) return [];
     const file = declarationsOfName(inventory, name)[0]?.file ?? files[0]?.path ?? "";
@@ -72,13 +72,13 @@ export function hostsOfInventory(
       const text = valueAsText(value);
       return text && renderTemplates(text, magicVariables, environment);
     };
-    const kinds = kindsToDeclare(some.map(({ kind }) => kind));
+    const kinds = kindsToDeclare(entries.map(({ kind }) => kind));
     const ansibleHost = ansibleHostIn(new Map([...host.inherited, ...host.own, ...host.beside]));
     return [{ kinds, name: declarableName(name), listedAs: name, ansibleHost, ...ansibleAccess(name, valueOf) }];
   });
 }
 
-export const targetAsAnsible = ({ name, reached, logIn }: InventoryHost): SshTarget => ({
+export const ansibleSshTarget = ({ name, reached, logIn }: InventoryHost): SshTarget => ({
   name,
   address: reached,
   logIn: { ...logIn, sshAddress: reached },
@@ -87,8 +87,8 @@ export const targetAsAnsible = ({ name, reached, logIn }: InventoryHost): SshTar
 /** Reports hosts that are listed only in the `new_*` groups. They are not declared, as they may not work yet. */
 export const scaleUpNotes = ({ resolved: { groups } }: Inventories): string[] =>
   ["masters", "etcd", "nodes"].flatMap((group) => {
-    const settled = new Set(groups.get(group)?.hosts);
-    const names = (groups.get(`new_${group}`)?.hosts ?? []).filter((name) => !settled.has(name));
+    const established = new Set(groups.get(group)?.hosts);
+    const names = (groups.get(`new_${group}`)?.hosts ?? []).filter((name) => !established.has(name));
     if (names.length === 0) return [];
     return `${truncatedList(names, 4)}: in [new_${group}], and left out: if the scale-up is done, move the line to [${group}], and declare the host`;
   });

@@ -1,7 +1,7 @@
 /** Finds the SSH route to each host, and queries the hosts and the cluster for their addresses. */
 import { lookup } from "node:dns/promises";
 import { isDeepStrictEqual } from "node:util";
-import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/facts.ts";
+import { type ClusterFacts, parseClusterFacts } from "../../providers/cluster/api/facts.ts";
 import { clusterProbe } from "../../providers/cluster/api/probe.ts";
 import { isIpLiteral } from "../../providers/formats/addresses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
@@ -14,7 +14,7 @@ import { type SshRoute, SshRoutes } from "../../providers/remote/ssh/route.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
 import { clusterAddress } from "./addresses.ts";
 import type { HostLine } from "./files.ts";
-import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";
+import { type InventoryHost, initConcurrency, ansibleSshTarget } from "./hosts.ts";
 
 export interface RoutedHost extends InventoryHost {
   /** Undefined if the route is unknown. A direct connection to the address might then reach another machine. */
@@ -26,9 +26,9 @@ export interface RoutedHost extends InventoryHost {
 /** @throws Refusal if a name does not resolve */
 export async function findRoutes(hosts: readonly InventoryHost[], settings: SshSettings): Promise<RoutedHost[]> {
   const routes = new SshRoutes(settings);
-  const routed = await runConcurrently(hosts, hostsAtOnce, async (host) => ({
+  const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
     host,
-    route: await routes.to(targetAsAnsible(host)),
+    route: await routes.to(ansibleSshTarget(host)),
   }));
   return Promise.all(
     routed.map(async ({ host, route }) => {
@@ -38,7 +38,7 @@ export async function findRoutes(hosts: readonly InventoryHost[], settings: SshS
       // Keep Ansible's name for the host, because the ssh configuration matches on that name.
       if (settings.config !== undefined) return { ...host, route, ssh };
       const resolved = { ...host, reached: ssh, ssh };
-      return { ...resolved, route: await routes.to(targetAsAnsible(resolved)) };
+      return { ...resolved, route: await routes.to(ansibleSshTarget(resolved)) };
     }),
   );
 }
@@ -53,30 +53,30 @@ async function resolveHost(address: string, name: string): Promise<string> {
   }
 }
 
-interface AnsweringHost extends RoutedHost {
+interface HostWithAddresses extends RoutedHost {
   readonly addresses: readonly string[];
   readonly unreachable?: string;
 }
 
 /** Finds each host's cluster address. An unreachable host keeps the inventory's address, and gets a comment. */
-export async function lookAtAddresses(routed: readonly RoutedHost[], settings: SshSettings): Promise<HostLine[]> {
+export async function collectHostAddresses(routed: readonly RoutedHost[], settings: SshSettings): Promise<HostLine[]> {
   const connections = new Connections(settings);
   const routes = new SshRoutes(settings);
   try {
-    const hosts = await runConcurrently(routed, hostsAtOnce, (host) => askForAddresses(host, connections));
+    const hosts = await runConcurrently(routed, initConcurrency, (host) => queryAddresses(host, connections));
     const masters = hosts.filter(({ kinds }) => kinds.includes("masters"));
-    const cluster = await askForCluster(masters, connections);
-    const near = masters[0] && clusterAddress(masters[0], cluster, undefined).address;
-    const lines = await runConcurrently(hosts, hostsAtOnce, async (host) => {
+    const cluster = await queryClusterFacts(masters, connections);
+    const firstMasterIp = masters[0] && clusterAddress(masters[0], cluster, undefined).address;
+    const lines = await runConcurrently(hosts, initConcurrency, async (host) => {
       const { kinds, name, logIn, reached, unreachable } = host;
-      const { address, guess } = clusterAddress(host, cluster, near);
-      const isSameWay = await leadsSameWay(host, address, routes);
+      const { address, guess } = clusterAddress(host, cluster, firstMasterIp);
+      const isSameRoute = await hasSameRoute(host, address, routes);
       return kinds.map((kind): HostLine => ({
         ...{
           kind,
           name,
           address: address.toLowerCase(),
-          logIn: { ...(!isSameWay && { sshAddress: reached }), ...logIn },
+          logIn: { ...(!isSameRoute && { sshAddress: reached }), ...logIn },
         },
         guess: unreachable === undefined ? guess : `could not be asked: ${unreachable}`,
       }));
@@ -88,29 +88,36 @@ export async function lookAtAddresses(routed: readonly RoutedHost[], settings: S
 }
 
 /** Checks that the host's name and cluster address give the same route as Ansible's, so `sshAddress` is not needed. */
-async function leadsSameWay(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
+async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
   const plain = await routes.to({ name: host.name, address, logIn: host.logIn });
-  const ofAnsible = await routes.to(targetAsAnsible(host));
-  if (isDeepStrictEqual(plain, ofAnsible)) return true;
-  const isResolvedName = ofAnsible.address === host.name && plain.address === host.ssh;
-  return isResolvedName && isDeepStrictEqual(plain, { ...ofAnsible, address: plain.address, hostKey: plain.hostKey });
+  const ansibleRoute = await routes.to(ansibleSshTarget(host));
+  if (isDeepStrictEqual(plain, ansibleRoute)) return true;
+  const isResolvedName = ansibleRoute.address === host.name && plain.address === host.ssh;
+  return (
+    isResolvedName && isDeepStrictEqual(plain, { ...ansibleRoute, address: plain.address, hostKey: plain.hostKey })
+  );
 }
 
-async function askForAddresses(host: RoutedHost, connections: Connections): Promise<AnsweringHost> {
+async function queryAddresses(host: RoutedHost, connections: Connections): Promise<HostWithAddresses> {
   if (host.route === undefined) return { ...host, addresses: [], unreachable: "the way to it was not taken over" };
   const options = { what: "asking for its addresses", deadline: 30, limit: 2 ** 22 };
-  const read = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
-  const answer = await queryHost(connections.host(targetAsAnsible(host)), "hostname -I", options, read);
+  const parse = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
+  const answer = await queryHost(connections.host(ansibleSshTarget(host)), "hostname -I", options, parse);
   return { ...host, addresses: [], ...answer };
 }
 
-async function askForCluster(
-  masters: readonly AnsweringHost[],
+async function queryClusterFacts(
+  masters: readonly HostWithAddresses[],
   connections: Connections,
 ): Promise<ClusterFacts | undefined> {
   const options = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
   for (const master of masters.filter(({ addresses }) => addresses.length > 0)) {
-    const cluster = await queryHost(connections.host(targetAsAnsible(master)), clusterProbe([]), options, clusterFacts);
+    const cluster = await queryHost(
+      connections.host(ansibleSshTarget(master)),
+      clusterProbe([]),
+      options,
+      parseClusterFacts,
+    );
     if (isReachable(cluster) && cluster.nodes.length > 0) return cluster;
   }
   return undefined;

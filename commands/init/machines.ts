@@ -28,10 +28,10 @@ const nameRefusal = (text: string): Refusal => new Refusal("usage", escapeContro
 
 /** @throws Refusal if a name cannot be made valid, or two machines would get the same name */
 export function requireDeclarableNames(machines: readonly InventoryHost[]): void {
-  for (const [name, some] of groupBy(machines, (host) => host.name)) {
-    const listed = some.map(({ listedAs }) => listedAs).join(" and ");
+  for (const [name, sameName] of groupBy(machines, (host) => host.name)) {
+    const listed = sameName.map(({ listedAs }) => listedAs).join(" and ");
     if (!isHostName(name)) throw nameRefusal(`${listed} is not a host name as of RFC 1123: rename it in the inventory`);
-    if (some.length > 1)
+    if (sameName.length > 1)
       throw nameRefusal(
         `${listed} are different machines, and would both be declared as ${name}: rename one in the inventory`,
       );

@@ -1,8 +1,8 @@
 /** Derives a stack's configuration from an inventory and its hosts, and reports what could not be imported. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { defaultLogIn } from "../../providers/cluster/inventory/collect-default.ts";
-import { askForInventory } from "../../providers/cluster/inventory/collect.ts";
+import { defaultLoginSettings } from "../../providers/cluster/inventory/collect-default.ts";
+import { probeInventory } from "../../providers/cluster/inventory/collect.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
@@ -15,23 +15,23 @@ import { settingsFromConfig } from "../stack-settings.ts";
 import { type ProjectSetup, configText, portablePath } from "./files.ts";
 import { confirmedKeys } from "./host-keys.ts";
 import { type InventoryHost, hostsOfInventory, scaleUpNotes } from "./hosts.ts";
-import { findRoutes, lookAtAddresses } from "./look.ts";
+import { findRoutes, collectHostAddresses } from "./look.ts";
 import { mergeAliases, renamingNotes, requireDeclarableNames } from "./machines.ts";
 import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
 
 /** Writes no file except known_hosts, which receives the confirmed host keys. May throw a Refusal. */
 export async function findProjectSetup(options: LogInChoice & { readonly yes: boolean }): Promise<ProjectSetup> {
   const notes: string[] = [];
-  const tell = (more: readonly string[]): void => {
+  const report = (more: readonly string[]): void => {
     for (const note of more) console.log(escapeControls(note));
     notes.push(...more);
   };
-  const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, tell), options);
-  tell(notesOnHosts(listed, ({ notTaken }) => notTaken.map((what) => `not taken over from Ansible: ${what}`)));
-  const everyName = await findRoutes(listed, settings);
-  const routed = mergeAliases(everyName);
+  const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, report), options);
+  report(notesOnHosts(listed, ({ notTaken }) => notTaken.map((what) => `not taken over from Ansible: ${what}`)));
+  const withAliases = await findRoutes(listed, settings);
+  const routed = mergeAliases(withAliases);
   requireDeclarableNames(routed);
-  tell(notesOnHosts(routed, ({ route }) => (route === undefined ? [] : ignoredOnRoute(route))));
+  report(notesOnHosts(routed, ({ route }) => (route === undefined ? [] : ignoredOnRoute(route))));
   const keys = await confirmedKeys(
     routed.flatMap(({ route }) => route ?? []),
     ownKnownHosts,
@@ -39,9 +39,9 @@ export async function findProjectSetup(options: LogInChoice & { readonly yes: bo
   );
   if (keys !== undefined) addKnownHosts(keys);
   const ssh = { ...settings, ...(keys !== undefined && { knownHosts: ownKnownHosts }) };
-  const hosts = await withProgress("asking the hosts for their addresses", () => lookAtAddresses(routed, ssh));
+  const hosts = await withProgress("asking the hosts for their addresses", () => collectHostAddresses(routed, ssh));
   for (const note of notesOnHosts(hosts, ({ guess }) => (guess === undefined ? [] : [guess]))) console.log(note);
-  tell(renamingNotes(everyName, hosts));
+  report(renamingNotes(withAliases, hosts));
   const setup = { inventory: portablePath(options.inventory), ssh, comments, hosts, notes };
   requireValidConfig(setup);
   return setup;
@@ -63,16 +63,16 @@ function requireValidConfig(setup: ProjectSetup): void {
 }
 
 /** @throws Refusal if the inventory cannot be read, or has no master */
-async function listHosts(path: string, tell: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
-  const facts = await askForInventory(thisMachine, path);
+async function listHosts(path: string, report: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
+  const facts = await probeInventory(thisMachine, path);
   if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
   const all = facts.texts.read();
-  tell([...repeatedVariableNotes(all), ...unreadVariableNotes(all.beside), ...scaleUpNotes(all)]);
+  report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.beside), ...scaleUpNotes(all)]);
   let defaults: ReadonlyMap<string, string> | undefined;
   try {
-    defaults = defaultLogIn(path);
+    defaults = defaultLoginSettings(path);
   } catch (error) {
-    tell([`no log-in is taken over from ansible.cfg: ${messageOf(error)}`]);
+    report([`no log-in is taken over from ansible.cfg: ${messageOf(error)}`]);
   }
   const hosts = hostsOfInventory(all, defaults);
   if (hosts.some(({ kinds }) => kinds.includes("masters"))) return hosts;

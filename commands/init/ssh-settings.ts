@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { userInfo } from "node:os";
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { expandAnsiblePath, foldersNear } from "../../providers/cluster/inventory/collect-default.ts";
+import { expandAnsiblePath, ansibleWorkFolders } from "../../providers/cluster/inventory/collect-default.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
@@ -13,7 +13,7 @@ import { SshRoutes, hopsOf } from "../../providers/remote/ssh/route.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
 import type { AnsibleLogIn } from "./ansible-log-in.ts";
 import { portablePath } from "./files.ts";
-import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";
+import { type InventoryHost, initConcurrency, ansibleSshTarget } from "./hosts.ts";
 
 export interface LogInChoice {
   readonly inventory: string;
@@ -35,7 +35,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
   const file = listed.find(({ sshConfig }) => sshConfig !== undefined)?.sshConfig;
   const given = listed.map((host) => ({
     ...host,
-    logIn: withChoice(host.logIn, choice),
+    logIn: withCliOverrides(host.logIn, choice),
     notTaken: [
       ...host.notTaken,
       ...((host.sshConfig ?? file) === file ? [] : [`its own file for \`ssh -F\`: Include it in ${file ?? ""}`]),
@@ -59,10 +59,10 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
 }
 
 /** Returns the settings in which a host's login differs from the common one. */
-const logInDifferences = (its: AnsibleLogIn, common: AnsibleLogIn): AnsibleLogIn =>
-  filterKeys({ ...its }, (key, value) => !isDeepStrictEqual(value, common[key as keyof AnsibleLogIn]));
+const logInDifferences = (hostLogIn: AnsibleLogIn, common: AnsibleLogIn): AnsibleLogIn =>
+  filterKeys({ ...hostLogIn }, (key, value) => !isDeepStrictEqual(value, common[key as keyof AnsibleLogIn]));
 
-function withChoice(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
+function withCliOverrides(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
   const { user, key = logIn.privateKeyPath } = choice;
   const { bastion = false } = logIn;
   return {
@@ -80,7 +80,7 @@ function withChoice(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
 /** Resolves a relative path from where Ansible is probably run: the current folder, or one near the inventory. */
 function locate(path: string, { inventory }: LogInChoice): string {
   const expanded = expandAnsiblePath(path);
-  const candidates = foldersNear(inventory).map((folder) => resolve(folder, expanded));
+  const candidates = ansibleWorkFolders(inventory).map((folder) => resolve(folder, expanded));
   return portablePath(candidates.find((candidate) => existsSync(candidate)) ?? resolve(expanded));
 }
 
@@ -91,12 +91,12 @@ async function withSshConfig(
 ): Promise<InventoryHost[] | undefined> {
   const routes = new SshRoutes({ config, become: false });
   try {
-    const routed = await runConcurrently(hosts, hostsAtOnce, async (host) => ({
+    const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
       host,
-      route: await routes.to(targetAsAnsible(host)),
+      route: await routes.to(ansibleSshTarget(host)),
     }));
     const isConfigured = routed.some(({ route }) => hopsOf(route).some((hop) => hop.isConfigured));
-    if (!isConfigured && !(await needsKeysOfSsh(hosts))) return undefined;
+    if (!isConfigured && !(await needsSshKeyLookup(hosts))) return undefined;
     return routed.map(({ host, route }) => withBastionUser(host, route.through?.user));
   } catch (error) {
     const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
@@ -108,11 +108,11 @@ async function withSshConfig(
 }
 
 /** If no key is specified, ssh tries all default keys and the agent. The agent may also hold an encrypted key. */
-async function needsKeysOfSsh(hosts: readonly InventoryHost[]): Promise<boolean> {
+async function needsSshKeyLookup(hosts: readonly InventoryHost[]): Promise<boolean> {
   if (hosts.some(({ logIn: { bastion = false } }) => bastion !== false && bastion.privateKeyPath === undefined))
     return true;
   const hasAgent = (process.env["SSH_AUTH_SOCK"] ?? "") !== "";
-  const hasChoice = usualKeys().length + Number(hasAgent) > 1;
+  const hasChoice = defaultKeyFiles().length + Number(hasAgent) > 1;
   if (hasChoice && hosts.some(({ logIn }) => logIn.privateKeyPath === undefined)) return true;
   if (!hasAgent) return false;
   const files = [...new Set(hosts.flatMap(({ logIn }) => logIn.privateKeyPath ?? []))];
@@ -134,13 +134,13 @@ function withBastionUser(host: InventoryHost, user?: string): InventoryHost {
 const withoutSshConfig = (host: InventoryHost): InventoryHost =>
   withBastionUser({ ...host, logIn: { port: 22, bastion: false, ...host.logIn } });
 
-const usualKeys = (): string[] =>
+const defaultKeyFiles = (): string[] =>
   ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].filter((path) => existsSync(expandHome(path)));
 
 function withGuessedKey({ port, ...rest }: SshSettings): Omit<ChosenSsh, "hosts"> {
   const settings = { ...rest, ...(port !== 22 && { port }) };
   if (settings.privateKeyPath !== undefined) return { settings, comments: {} };
-  const [privateKeyPath] = usualKeys();
+  const [privateKeyPath] = defaultKeyFiles();
   return privateKeyPath === undefined
     ? { settings: { ...settings, agent: true }, comments: { agent: "no private key was found in ~/.ssh" } }
     : { settings: { ...settings, privateKeyPath }, comments: { privateKeyPath: "a guess" } };

@@ -1,7 +1,7 @@
 /** Records on the masters that operations have finished. */
-import { mostFinishedLines } from "../cluster/master/probe.ts";
+import { maxFinishedLines } from "../cluster/master/probe.ts";
 import { masterPaths } from "../cluster/paths.ts";
-import { endLines } from "../engine/ledger/ends.ts";
+import { finishedLines } from "../engine/ledger/ends.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
@@ -13,7 +13,7 @@ import { messageOf } from "../formats/text/refusal.ts";
 /** Appends the lines, keeps only the newest ones, and replaces the file atomically. */
 export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
   sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
-{ [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${mostFinishedLines} >"$f.new"
+{ [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${maxFinishedLines} >"$f.new"
 for line in ${lines}; do grep -qxF -e "$line" "$f.new"; done
 mv -f "$f.new" "$f"`;
 
@@ -38,10 +38,10 @@ export async function recordOnMasters(
   for (const error of errors) say(`the other masters have the record: ${error}`);
 }
 
-export function recordEndOn(context: StepContext, { ids }: Step<"record-end">, write: WriteLines): Promise<void> {
+export function recordEndWith(context: StepContext, { ids }: Step<"record-end">, write: WriteLines): Promise<void> {
   const { decision, hasLeftBehind } = context.session.learnt;
-  return recordOnMasters(context, endLines(ids, hasLeftBehind || decision?.hasSilentHosts === true), write);
+  return recordOnMasters(context, finishedLines(ids, hasLeftBehind || decision?.hasSilentHosts === true), write);
 }
 
 export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>
-  recordEndOn(context, step, writeLinesOn(context));
+  recordEndWith(context, step, writeLinesOn(context));

@@ -1,5 +1,5 @@
 /** Removes an API server's address from the `kubernetes` Service. */
-import { endpointScript, leaseScript } from "../cluster/api/endpoint-scripts.ts";
+import { removeEndpointScript, deleteLeaseScript } from "../cluster/api/endpoint-scripts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
@@ -15,17 +15,17 @@ export async function withdrawEndpoint(context: StepContext, name: string): Prom
   const masters = stayingMasters(context.change).filter((other) => other !== name);
   const members = Object.keys(stayingAs(context.change, "etcd"));
   // Prefer a master that also runs etcd. There is none if etcd has its own hosts.
-  const both = masters.find((other) => members.includes(other));
-  const through = both ?? masters[0];
-  const member = both ?? members.find((other) => other !== name) ?? members[0];
-  if (through === undefined || member === undefined) return;
-  const lease = leaseScript(remoteHostOf(context, member).address, address);
-  const endpoint = endpointScript(address);
+  const etcdMaster = masters.find((other) => members.includes(other));
+  const apiHost = etcdMaster ?? masters[0];
+  const etcdHost = etcdMaster ?? members.find((other) => other !== name) ?? members[0];
+  if (apiHost === undefined || etcdHost === undefined) return;
+  const lease = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
+  const endpoint = removeEndpointScript(address);
   const what = `taking ${address} out of the kubernetes service`;
   const run = (host: string, script: string) => remoteHostOf(context, host).run(script, { what, deadline: 40 });
   try {
-    if (both === undefined) await run(member, lease);
-    await run(through, both === undefined ? endpoint : `${lease}\n${endpoint}`);
+    if (etcdMaster === undefined) await run(etcdHost, lease);
+    await run(apiHost, etcdMaster === undefined ? endpoint : `${lease}\n${endpoint}`);
   } catch (error) {
     context.say(`pods may be sent to the API of ${name} for up to 25 s after its end: ${messageOf(error)}`);
   }

@@ -5,7 +5,7 @@
  */
 import type { ArchivedCa, CaName } from "../cluster/archive/archived-ca.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
-import type { AuthorityFacts, MasterFacts } from "../cluster/master/facts.ts";
+import type { CaFacts, MasterFacts } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { onlyLeavingAs, withLeaving } from "../engine/model/change-edits.ts";
 import {
@@ -25,18 +25,18 @@ import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 
 /** One copy of a CA, either on a host or in an archive of that host. */
-export interface Holding extends AuthorityFacts {
+export interface CaCopy extends CaFacts {
   readonly host: string;
   readonly archive?: ArchivedCa;
   /** True for a newly generated serial, which replaces one that was lost with a dead host. */
   readonly made?: true;
 }
 
-export interface HandOver {
-  readonly source: Holding;
+export interface CaHandover {
+  readonly source: CaCopy;
   readonly target: string;
   /** The target's current copy of the CA, if it has one. */
-  readonly replaces: Holding | undefined;
+  readonly replaces: CaCopy | undefined;
 }
 
 /** Where one CA is before a change, and where the change has to copy it. */
@@ -45,71 +45,70 @@ export interface CaHolders {
   /** The declared hosts in the order of the inventory's group, followed by those that the group does not list. */
   readonly order: readonly string[];
   /** The copies on reachable hosts. */
-  readonly held: readonly Holding[];
+  readonly held: readonly CaCopy[];
   /** The newest copy, which may be in the archive of an unreachable host. */
-  readonly holder: Holding | undefined;
-  readonly handOvers: readonly HandOver[];
+  readonly holder: CaCopy | undefined;
+  readonly handOvers: readonly CaHandover[];
   /** The remaining host that takes over the CA from a leaving host, even if the copy has already been made. */
   readonly newHolder: string | undefined;
 }
 
 /** Returns the remaining hosts that can hold the CA: masters for OpenShift's CA, etcd hosts for the etcd CA. */
-export const keepersOf = (change: Change, name: CaName): HostAddresses => stayingAs(change, caDetails[name].role);
+export const eligibleCaHosts = (change: Change, name: CaName): HostAddresses => stayingAs(change, caDetails[name].role);
 
-export const serialNumberOf = ({ serial }: AuthorityFacts): bigint | undefined =>
+export const serialNumberOf = ({ serial }: CaFacts): bigint | undefined =>
   /^[0-9a-f]{1,128}$/i.test(serial) ? BigInt(`0x${serial}`) : undefined;
-const serialOrLowest = (holding: AuthorityFacts): bigint => serialNumberOf(holding) ?? -1n;
+const serialOrLowest = (copy: CaFacts): bigint => serialNumberOf(copy) ?? -1n;
 
 export const hasSameCertificate = (a: readonly string[], b: readonly string[]): boolean =>
   a.some((hash) => b.includes(hash));
-export const hasCertificateAndKey = ({ certificate, key }: AuthorityFacts): boolean => key && certificate.length > 0;
+export const hasCertificateAndKey = ({ certificate, key }: CaFacts): boolean => key && certificate.length > 0;
 /** Checks that the CA's files have a SHA-256 digest, which is needed to verify a copy. */
-export const isDigest = ({ digest }: AuthorityFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
-const isUsableHolding = (holding: Holding): boolean =>
-  hasCertificateAndKey(holding) && serialNumberOf(holding) !== undefined;
-const isAsNewAs = (holding: Holding, other: Holding): boolean =>
-  hasSameCertificate(holding.certificate, other.certificate) && serialOrLowest(holding) >= serialOrLowest(other);
+export const hasValidDigest = ({ digest }: CaFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
+const isUsableCopy = (copy: CaCopy): boolean => hasCertificateAndKey(copy) && serialNumberOf(copy) !== undefined;
+const isAsNewAs = (copy: CaCopy, other: CaCopy): boolean =>
+  hasSameCertificate(copy.certificate, other.certificate) && serialOrLowest(copy) >= serialOrLowest(other);
 
 /** Keeps only the removals that affect this CA. For example, a master that only leaves etcd keeps OpenShift's CA. */
-export const changeForAuthority = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
+export const changeForCa = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
 
-export function findCaHolders(world: World, whole: Change, name: CaName): CaHolders {
-  const change = changeForAuthority(whole, name);
-  const keepers = keepersOf(change, name);
-  const order = authorityOrder(world, change, name);
-  const held = order.flatMap((host) => holdingsOn(world, host, name));
-  const kept = held.filter(({ host }) => host in keepers);
-  const good = held.filter(isUsableHolding);
-  const archived = leavingHostNames(change).flatMap((host) => archivedHoldings(world, change, host, name));
+export function findCaHolders(world: World, fullChange: Change, name: CaName): CaHolders {
+  const change = changeForCa(fullChange, name);
+  const eligible = eligibleCaHosts(change, name);
+  const order = caHostOrder(world, change, name);
+  const held = order.flatMap((host) => caCopiesOn(world, host, name));
+  const onStaying = held.filter(({ host }) => host in eligible);
+  const usableCopies = held.filter(isUsableCopy);
+  const archived = leavingHostNames(change).flatMap((host) => archivedCaCopies(world, change, host, name));
   // An archive is outdated if its CA certificate differs from the one on the remaining hosts.
-  const useful = archived.filter(
-    (holding) =>
-      !kept.some(isUsableHolding) ||
-      kept.some((other) => isUsableHolding(other) && hasSameCertificate(holding.certificate, other.certificate)),
+  const relevant = archived.filter(
+    (copy) =>
+      !onStaying.some(isUsableCopy) ||
+      onStaying.some((other) => isUsableCopy(other) && hasSameCertificate(copy.certificate, other.certificate)),
   );
-  const newest = newestOf([...good, ...useful.filter(isUsableHolding)]);
-  const isLost = useful.length === 0 && deadHolderOf(world, change) !== undefined;
-  const made = isLost && held.length === 0 && name === "openshift" ? newSerial(world, change) : [];
+  const newest = newestOf([...usableCopies, ...relevant.filter(isUsableCopy)]);
+  const isLost = relevant.length === 0 && findDeadHolder(world, change) !== undefined;
+  const made = isLost && held.length === 0 && name === "openshift" ? generateSerial(world, change) : [];
   const holder = newest ?? made[0];
-  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...useful, ...made].filter(isUsableHolding);
-  const handOvers = holder === undefined ? [] : neededHandOvers(change, name, { order, held, leaving, holder, isLost });
-  const changesHands =
+  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...relevant, ...made].filter(isUsableCopy);
+  const handOvers = holder === undefined ? [] : planHandovers(change, name, { order, held, leaving, holder, isLost });
+  const holderChanges =
     holder !== undefined &&
-    (isLost || isLeaving(order[0] ?? "", change) || leaving.some((holding) => isAsNewAs(holding, holder)));
+    (isLost || isLeaving(order[0] ?? "", change) || leaving.some((copy) => isAsNewAs(copy, holder)));
   return {
     name,
     order,
     held,
     holder,
     handOvers,
-    newHolder: changesHands ? order.find((host) => host in keepers) : undefined,
+    newHolder: holderChanges ? order.find((host) => host in eligible) : undefined,
   };
 }
-export const authorityLost = "authority-lost";
+export const caLostRisk = "authority-lost";
 
 /** Returns the unreachable leaving host with which the CA was lost, if the user has acknowledged the loss. */
-const deadHolderOf = (world: World, change: Change): string | undefined =>
-  change.settings.acknowledge.includes(authorityLost)
+const findDeadHolder = (world: World, change: Change): string | undefined =>
+  change.settings.acknowledge.includes(caLostRisk)
     ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
     : undefined;
 
@@ -118,11 +117,11 @@ const deadHolderOf = (world: World, change: Change): string | undefined =>
  * from 1, so ten digits exceed every issued serial. The value grows with the date, so it also exceeds earlier generated
  * ones.
  */
-function newSerial(world: World, change: Change): Holding[] {
+function generateSerial(world: World, change: Change): CaCopy[] {
   const facts = stayingMasters(change)
     .map((host) => world.hosts[host])
     .find(isReachable<MasterFacts>);
-  const dead = deadHolderOf(world, change);
+  const dead = findDeadHolder(world, change);
   if (facts === undefined || dead === undefined) return [];
   const day = Math.floor(facts.identity.time / 86_400);
   const serial = (day * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
@@ -132,17 +131,15 @@ function newSerial(world: World, change: Change): Holding[] {
 }
 
 /** The sort is stable, so on a tie the inventory's order decides, and archives come last. */
-const newestOf = (some: readonly Holding[]): Holding | undefined =>
-  some.toSorted((a, b) =>
+const newestOf = (copies: readonly CaCopy[]): CaCopy | undefined =>
+  copies.toSorted((a, b) =>
     serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
   )[0];
 
-const holdingsOn = (world: World, host: string, name: CaName): Holding[] => {
+const caCopiesOn = (world: World, host: string, name: CaName): CaCopy[] => {
   const facts = world.hosts[host];
   if (!isReachable(facts)) return [];
-  return facts.authority
-    .filter((holding) => caDetails[name].serial.test(holding.path))
-    .map((holding) => ({ ...holding, host }));
+  return facts.authority.filter((copy) => caDetails[name].serial.test(copy.path)).map((copy) => ({ ...copy, host }));
 };
 
 /** Checks that the archive is unencrypted, or that a decryption key is configured. */
@@ -150,12 +147,12 @@ export const isReadableArchive = ({ stored }: ArchivedCa, change: Change): boole
   stored === undefined || change.settings.backup.identity !== undefined;
 
 /** For an unreachable host, returns the copies of the CA in the newest readable archive that has any. */
-function archivedHoldings(world: World, change: Change, host: string, name: CaName): Holding[] {
+function archivedCaCopies(world: World, change: Change, host: string, name: CaName): CaCopy[] {
   if (isReachable(world.hosts[host])) return [];
   const usable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
   for (const archive of usable) {
     const places = archive.places.filter(
-      (holding) => caDetails[name].serial.test(holding.path) && hasCertificateAndKey(holding),
+      (copy) => caDetails[name].serial.test(copy.path) && hasCertificateAndKey(copy),
     );
     if (places.length > 0) return places.map((place) => ({ ...place, host, archive }));
   }
@@ -163,7 +160,7 @@ function archivedHoldings(world: World, change: Change, host: string, name: CaNa
 }
 
 /** Sorts the declared hosts in the inventory's order. Hosts that it does not list follow in the declared order. */
-function authorityOrder(world: World, change: Change, name: CaName): string[] {
+function caHostOrder(world: World, change: Change, name: CaName): string[] {
   const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
   const listed = listedHosts(world, group, hosts, change);
@@ -175,82 +172,81 @@ function listedHosts({ inventory }: World, group: string, hosts: readonly string
   return undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
 }
 
-interface HoldingsFound {
+interface FoundCopies {
   readonly order: readonly string[];
-  readonly held: readonly Holding[];
+  readonly held: readonly CaCopy[];
   /** The copies on leaving hosts and in their archives. */
-  readonly leaving: readonly Holding[];
-  readonly holder: Holding;
+  readonly leaving: readonly CaCopy[];
+  readonly holder: CaCopy;
   /** True if the old serial is lost. If an interrupted run generated a new one, the other masters get it too. */
   readonly isLost: boolean;
 }
 
-function neededHandOvers(
+function planHandovers(
   change: Change,
   name: CaName,
-  { order, held, leaving, holder, isLost }: HoldingsFound,
-): HandOver[] {
-  const keepers = keepersOf(change, name);
-  const staying = order.filter((host) => host in keepers);
+  { order, held, leaving, holder, isLost }: FoundCopies,
+): CaHandover[] {
+  const eligible = eligibleCaHosts(change, name);
+  const staying = order.filter((host) => host in eligible);
   const first = staying[0];
   if (first === undefined || noHostLeaves(change)) return [];
-  const newest = (host: string) =>
-    newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
-  const isAsNew = (holding: Holding | undefined) => holding !== undefined && isAsNewAs(holding, holder);
-  const has = (host: string) => isAsNew(newest(host));
-  const to = (target: string): HandOver => ({ source: holder, target, replaces: newest(target) });
+  const newest = (host: string) => newestOf(held.filter((copy) => copy.host === host && isUsableCopy(copy)));
+  const isAsNew = (copy: CaCopy | undefined) => copy !== undefined && isAsNewAs(copy, holder);
+  const hasNewest = (host: string) => isAsNew(newest(host));
+  const copyTo = (target: string): CaHandover => ({ source: holder, target, replaces: newest(target) });
   const wasFirst = isLeaving(order[0] ?? "", change);
   if (name === "openshift") {
     // Check the leaving hosts' copies too, so that a handover that was interrupted halfway is completed.
-    const due = isLost || leaving.some(isAsNew) || (wasFirst && !has(first));
-    return due ? staying.filter((host) => !has(host)).map(to) : [];
+    const isNeeded = isLost || leaving.some(isAsNew) || (wasFirst && !hasNewest(first));
+    return isNeeded ? staying.filter((host) => !hasNewest(host)).map(copyTo) : [];
   }
-  const isEqual = holder.host in keepers || !isDigest(holder) || newest(first)?.digest === holder.digest;
-  return (isLeaving(holder.host, change) || wasFirst) && !(has(first) && isEqual) ? [to(first)] : [];
+  const isEqual = holder.host in eligible || !hasValidDigest(holder) || newest(first)?.digest === holder.digest;
+  return (isLeaving(holder.host, change) || wasFirst) && !(hasNewest(first) && isEqual) ? [copyTo(first)] : [];
 }
 
 /** Returns the remaining host that holds the CA now, or "" if there is none. */
-export function keeperOf(world: World, change: Change, name: CaName): string {
+export function currentCaHolder(world: World, change: Change, name: CaName): string {
   const { holder } = findCaHolders(world, withLeaving(change, {}), name);
   return holder?.host ?? "";
 }
 
 /** Returns the remaining host that will hold the CA after the change, or undefined if that is unknown. */
-export function keeperAfter(world: World, change: Change, name: CaName): string | undefined {
-  const staying = keepersOf(change, name);
+export function caHolderAfter(world: World, change: Change, name: CaName): string | undefined {
+  const staying = eligibleCaHosts(change, name);
   if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
   const { order, handOvers } = findCaHolders(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
   // An etcd host that is down may have a newer copy.
   if (name === "etcd" && membersDown(change).length > 0) return undefined;
-  return keeperOf(world, change, name) || undefined;
+  return currentCaHolder(world, change, name) || undefined;
 }
 
 /** Formats a copy as `master-0: /etc/etcd/ca, ca.crt 0123456789ab`. For an archive, its local path comes first. */
-export const holdingInWords = ({ host, path, archive, certificate }: Holding): string =>
+export const describeCaCopy = ({ host, path, archive, certificate }: CaCopy): string =>
   `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
 
 /** Returns a message that lists all copies of the CA if their certificates differ, and otherwise nothing. */
-export function doubledAuthorities({ name, held }: CaHolders): string[] {
-  const whole = held.filter(hasCertificateAndKey);
-  const others = whole.filter((holding) => !hasSameCertificate(holding.certificate, whole[0]?.certificate ?? []));
+export function describeCaConflicts({ name, held }: CaHolders): string[] {
+  const fullChange = held.filter(hasCertificateAndKey);
+  const others = fullChange.filter((copy) => !hasSameCertificate(copy.certificate, fullChange[0]?.certificate ?? []));
   return others.length === 0
     ? []
-    : [`${caDetails[name].what} is not one but several: ${whole.map(holdingInWords).join("; ")}`];
+    : [`${caDetails[name].what} is not one but several: ${fullChange.map(describeCaCopy).join("; ")}`];
 }
 
 /** Describes drift that `pulumi up` cannot repair: the recorded holder has lost the CA, or hosts have different CAs. */
-export function authorityNotes(world: World, change: Change, recorded: unknown): string[] {
+export function caDriftNotes(world: World, change: Change, recorded: unknown): string[] {
   const before = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
-    const custody = findCaHolders(world, withLeaving(change, {}), name);
+    const holders = findCaHolders(world, withLeaving(change, {}), name);
     const host = before[name] ?? "";
-    const isAsked = host in keepersOf(change, name) && isReachable(world.hosts[host]);
-    const isLost = isAsked && !custody.held.some((holding) => holding.host === host && hasCertificateAndKey(holding));
-    const now = custody.holder === undefined ? "no declared master has it" : `it is on ${custody.holder.host} now`;
+    const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
+    const isLost = wasQueried && !holders.held.some((copy) => copy.host === host && hasCertificateAndKey(copy));
+    const current = holders.holder === undefined ? "no declared master has it" : `it is on ${holders.holder.host} now`;
     return [
-      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${now}`] : []),
-      ...doubledAuthorities(custody),
+      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${current}`] : []),
+      ...describeCaConflicts(holders),
     ];
   });
 }

@@ -1,7 +1,7 @@
 /** Collects optional facts through a remaining master: PDBs, SDN pods, capacity, egress IPs and Node heartbeats. */
-import { type PdbFacts, budgetFacts, budgetProbe, largestAnswer } from "../cluster/api/disruption-budgets.ts";
+import { type PdbFacts, parsePdbFacts, pdbProbe, maxPdbOutputBytes } from "../cluster/api/disruption-budgets.ts";
 import type { ClusterNode } from "../cluster/api/facts.ts";
-import { type ProofFacts, proofFacts, proofProbe } from "../cluster/api/progress.ts";
+import { type VerificationFacts, parseVerificationFacts, verificationProbe } from "../cluster/api/progress.ts";
 import { usesOpenShiftSdn } from "../cluster/api/sdn.ts";
 import { type FactSource, masterToQuery } from "../engine/lifecycle/fact-access.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
@@ -16,21 +16,21 @@ import type { RemoteHost } from "../remote/host/host.ts";
 import { isEvictable, isFinished } from "./drain/dry-run.ts";
 
 /** Never throws. If the query fails, the result is `unknown` with the reason. */
-export async function askForBudgets(
+export async function probePdbs(
   host: RemoteHost,
   nodes: readonly string[],
   change: KnownHosts,
   jobs = false,
 ): Promise<PdbFacts | Unknown> {
   try {
-    const { stdout } = await host.ask(budgetProbe(nodes, jobs, nodeNames(nodes, change)), {
+    const { stdout } = await host.ask(pdbProbe(nodes, jobs, nodeNames(nodes, change)), {
       what: "asking for the disruption budgets",
       deadline: 90,
       // The output is base64-encoded, which makes it larger.
-      limit: 2 * largestAnswer,
+      limit: 2 * maxPdbOutputBytes,
       ok: "any",
     });
-    return budgetFacts(stdout, nodes);
+    return parsePdbFacts(stdout, nodes);
   } catch (error) {
     return { unknown: messageOf(error) };
   }
@@ -65,10 +65,10 @@ export async function collectSdn(session: FactSource, world: World, change: Chan
 /** Collects the capacity (`world.room`) if a leaving node is still registered, or a master has pods to evict. */
 export async function collectCapacity(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const cluster = ifReachable(world.cluster);
-  const matters = ({ name }: ClusterNode): boolean =>
+  const needsCapacity = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
-  const through = cluster?.nodes.some(matters) === true ? masterToQuery(session, world, change) : undefined;
-  return through === undefined ? {} : { room: await session.driver.probes.capacity(through) };
+  const master = cluster?.nodes.some(needsCapacity) === true ? masterToQuery(session, world, change) : undefined;
+  return master === undefined ? {} : { room: await session.driver.probes.capacity(master) };
 }
 
 /** Collects `world.egress` if a Node leaves, or if a returning master had egress settings. */
@@ -81,16 +81,18 @@ export async function collectEgress(session: FactSource, world: World, change: C
 }
 
 /** Records the Nodes' heartbeats after the last restart, so the final verification waits less for newer ones. */
-export async function noteHeartbeats(context: StepContext): Promise<void> {
+export async function recordHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
   if (host === undefined || Object.keys(context.session.learnt.heard).length > 0) return;
-  const { nodes } = await askForProof(context, host);
+  const { nodes } = await queryClusterProgress(context, host);
   context.session.learn({ heard: Object.fromEntries(nodes.map(({ name, heard }) => [name, heard])) });
 }
 
-export async function askForProof(context: StepContext, host: string): Promise<ProofFacts> {
+export async function queryClusterProgress(context: StepContext, host: string): Promise<VerificationFacts> {
   try {
-    return proofFacts(await queryOutput(context, host, proofProbe(), "asking how the cluster goes on", 60));
+    return parseVerificationFacts(
+      await queryOutput(context, host, verificationProbe(), "asking how the cluster goes on", 60),
+    );
   } catch (error) {
     return { nodes: [], leases: {}, pending: [], unknown: [messageOf(error)] };
   }

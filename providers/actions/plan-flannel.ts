@@ -1,6 +1,6 @@
 /** Plans the restart of flanneld on one host. */
 import { unitCommand } from "../cluster/commands.ts";
-import { restartAloneCommand } from "../cluster/flannel-restart.ts";
+import { flannelRestartCommand } from "../cluster/flannel-restart.ts";
 import type { ServiceFacts } from "../cluster/host/facts.ts";
 import type { Step } from "../engine/model/step.ts";
 
@@ -13,5 +13,5 @@ export function flannelSteps(host: string, edit: Step | undefined, service: Serv
   const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
   if (spares.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
   const notes = [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`];
-  return [...edits, { ...step, spares, commands: [restartAloneCommand], notes }];
+  return [...edits, { ...step, spares, commands: [flannelRestartCommand], notes }];
 }

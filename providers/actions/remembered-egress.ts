@@ -12,7 +12,7 @@ import { escapeControls } from "../formats/text/quote.ts";
 export function withRememberedEgress(ledger: Ledger, world: World, change: Change): Ledger {
   const subnets = ifKnown(world.egress)?.subnets ?? [];
   const operations = mapValues(operationsOn(ledger, "master"), (operation, name) => {
-    const { egressIPs = [], egressCIDRs = [] } = subnets.find((own) => own.name === nodeNameOf(name, change)) ?? {};
+    const { egressIPs = [], egressCIDRs = [] } = subnets.find((entry) => entry.name === nodeNameOf(name, change)) ?? {};
     const isRetiring = operation.direction === "out" && leavesAs(name, change, "node");
     return isRetiring && egressIPs.length + egressCIDRs.length > 0
       ? { ...operation, egress: { egressIPs, egressCIDRs } }

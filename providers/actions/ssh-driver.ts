@@ -1,17 +1,17 @@
 /** The driver for a real cluster. It runs scripts over SSH, and uses the files on this machine. */
-import { orLaterBackup } from "../backup/apply-archive.ts";
+import { backupOrSuccessor } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
-import { lookAtCredentials } from "../backup/collect-credentials.ts";
-import { flawOfDrill } from "../backup/drill/apply-drill.ts";
-import { lookAtNewMachine } from "../backup/new-machine/collect.ts";
-import { archivedAuthorities } from "../backup/store/archived-ca.ts";
+import { collectCredentials } from "../backup/collect-credentials.ts";
+import { findDrillProblem } from "../backup/drill/apply-drill.ts";
+import { collectNewMachine } from "../backup/new-machine/collect.ts";
+import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
-import { orLaterSnapshot } from "../backup/store/stored-sets.ts";
-import { askForRoom, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
-import { clusterFacts } from "../cluster/api/facts.ts";
+import { snapshotOrSuccessor } from "../backup/store/stored-sets.ts";
+import { probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
+import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe } from "../cluster/api/probe.ts";
 import { probeCredentials } from "../cluster/credentials/collect.ts";
-import { balancerFacts } from "../cluster/haproxy/facts.ts";
+import { parseBalancerFacts } from "../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../cluster/haproxy/probe.ts";
 import {
   probeHostCertificates,
@@ -23,9 +23,9 @@ import {
   probeSecretCertificates,
 } from "../cluster/host/collect.ts";
 import { maxFileBytes } from "../cluster/host/framed-output.ts";
-import { askForInventory, askGit, compareInAnsible, readKeptCopies } from "../cluster/inventory/collect.ts";
+import { probeInventory, addGitFacts, compareInAnsible, readKeptCopies } from "../cluster/inventory/collect.ts";
 import { probeClusterLeftovers, probeHostLeftovers, probeSearchedNode } from "../cluster/leftovers/collect.ts";
-import { masterFacts, nodeFacts } from "../cluster/master/facts.ts";
+import { parseMasterFacts, parseNodeFacts } from "../cluster/master/facts.ts";
 import { masterProbe, nodeProbe } from "../cluster/master/probe.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
@@ -39,7 +39,7 @@ import { lockAll } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
-import { askForBudgets } from "./collect-cluster.ts";
+import { probePdbs } from "./collect-cluster.ts";
 import { surveyThrough } from "./etcd/collect.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
@@ -50,50 +50,50 @@ function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) =
 async function probeThisMachine(access: ProbeContext): Promise<LocalFacts> {
   const keyFlaw = await access.encryption().then(() => undefined, messageOf);
   const { settings, archive } = access;
-  const drillFlaw = settings.backup.drill ? await access.once("drill", () => flawOfDrill(settings)) : undefined;
+  const drillFlaw = settings.backup.drill ? await access.once("drill", () => findDrillProblem(settings)) : undefined;
   return { keyFlaw, freeForArchive: await freeBytesFor(archive), ...(drillFlaw !== undefined && { drillFlaw }) };
 }
 
 const probes: Probes = {
   master: (host, backupDirectory) =>
-    runProbe(host, masterProbe({ address: host.address, backupDirectory }), masterFacts),
-  node: (host) => runProbe(host, nodeProbe(), nodeFacts),
+    runProbe(host, masterProbe({ address: host.address, backupDirectory }), parseMasterFacts),
+  node: (host) => runProbe(host, nodeProbe(), parseNodeFacts),
   searchedNode: probeSearchedNode,
   balancer: (host, probe, api) =>
-    runProbe(host, balancerProbe(probe), (stdout) => balancerFacts(stdout, probe.config, api)),
+    runProbe(host, balancerProbe(probe), (stdout) => parseBalancerFacts(stdout, probe.config, api)),
   keptBalancerFiles: probeKeptFiles,
   keptTexts: probeKeptTexts,
   hostLeftovers: probeHostLeftovers,
   machine: probeMachine,
   credentials: probeCredentials,
   hostsFile: probeHostsFile,
-  missingCredentials: lookAtCredentials,
-  newMachine: lookAtNewMachine,
+  missingCredentials: collectCredentials,
+  newMachine: collectNewMachine,
   profile: probeProfile,
   hostCertificates: probeHostCertificates,
 
-  cluster: (host, nodes, known) => runProbe(host, clusterProbe(nodes, nodeNames(nodes, known)), clusterFacts),
-  budgets: askForBudgets,
+  cluster: (host, nodes, known) => runProbe(host, clusterProbe(nodes, nodeNames(nodes, known)), parseClusterFacts),
+  budgets: probePdbs,
   storage: probeStorage,
   egress: probeEgress,
   sdn: probeSdnPods,
   secretCertificates: probeSecretCertificates,
   pendingRequests: probePendingRequests,
-  capacity: askForRoom,
+  capacity: probeCapacity,
   members: (host, members) => surveyThrough(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,
 
-  inventory: askForInventory,
+  inventory: probeInventory,
   inventoryCopies: readKeptCopies,
-  git: askGit,
+  git: addGitFacts,
   ansible: compareInAnsible,
 
   local: probeThisMachine,
-  archivedAuthorities,
+  archivedAuthorities: findCaArchives,
   wasLastRunInterrupted,
   archiveState,
-  orLaterBackup,
-  orLaterSnapshot,
+  orLaterBackup: backupOrSuccessor,
+  orLaterSnapshot: snapshotOrSuccessor,
 };
 
 export const sshDriver: Driver = {

@@ -9,23 +9,23 @@ import { z } from "zod";
 import {
   type ArchiveContent,
   type ArchiveCounts,
-  type Prepared,
+  type PreparedArchive,
   etcdConfigContent,
-  masterContent,
-  parseCounted,
+  masterArchiveContent,
+  parseArchiveCounts,
   parsePrepared,
-  prepareScript,
-  streamScript,
+  prepareArchiveScript,
+  streamArchiveScript,
 } from "../cluster/archive/script.ts";
 import { probeDestroyableFiles } from "../cluster/credentials/collect.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
-import { pathsBeyond } from "../cluster/master/pod-mounts.ts";
+import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import type { StoredFile } from "../engine/lifecycle/probes.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { serialFiles } from "../formats/archive-entries.ts";
-import { type BackupKind, type BackupPlace, backupPlace } from "../formats/backup-names.ts";
+import { type BackupKind, type BackupLocation, backupLocation } from "../formats/backup-names.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import type { Encryption } from "../remote/machine/encryption.ts";
@@ -33,9 +33,9 @@ import { noteBackupAfterHandOver } from "./in-service.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
 import { type ReceivedFile, megabytes, receiveFile } from "./store/receive.ts";
-import { storedFileSchema, successorOfLost } from "./store/stored-sets.ts";
+import { storedFileSchema, findReplacement } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
-import { checkCounts, orDiscard, parseAnswer, sealOnHost, storedBackup } from "./store/verify-copy.ts";
+import { checkCounts, discardOnFailure, parseHostOutput, finalizeOnHost, storedBackup } from "./store/verify-copy.ts";
 
 /** A backup whose local copy and host copy were both verified. */
 export interface BackupRecord extends StoredFile {
@@ -77,31 +77,31 @@ export interface ArchiveOptions extends BackupOptions {
  */
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
-  const first = backupPlace(options.kind, host.name, options);
+  const first = backupLocation(options.kind, host.name, options);
   options.say(`${host.name}: counting ${options.content.paths.join(", ")}`);
   const what = `preparing ${first.path}`;
-  const { stdout } = await host.run(prepareScript(first, options.content), {
+  const { stdout } = await host.run(prepareArchiveScript(first, options.content), {
     what,
     deadline: preparationSeconds,
     limit: 2 ** 24,
   });
-  const prepared = parseAnswer(host, what, () => parsePrepared(stdout));
-  const place = backupPlace(options.kind, host.name, options, prepared.ending);
-  return orDiscard(host, place, async () => {
+  const prepared = parseHostOutput(host, what, () => parsePrepared(stdout));
+  const place = backupLocation(options.kind, host.name, options, prepared.ending);
+  return discardOnFailure(host, place, async () => {
     options.say(
       `${host.name}: ${prepared.count} entries, at most ${megabytes(prepared.announced)}; packing and copying them here`,
     );
-    const listing = listWhilePassing(prepared.ending === "tar.gz");
+    const listing = listWhileStreaming(prepared.ending === "tar.gz");
     let sha256 = "";
-    const arrival = await receiveFile(
+    const received = await receiveFile(
       host,
       deliveryOf(host, options, place, prepared, listing.tap),
       async (arrived) => {
-        const counted = parseAnswer(host, `packing ${place.path}`, () => parseCounted(arrived.said));
+        const counted = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(arrived.said));
         for (const note of counted.notes) options.say(`${host.name}: ${note}`);
         const listed = await listing.done;
         checkCounts(host, place, listed, counted);
-        sha256 = await sealOnHost(host, arrived, place);
+        sha256 = await finalizeOnHost(host, arrived, place);
         return manifest(host, options, place, prepared, counted, listed, { ...arrived, sha256 }, started);
       },
     ).catch(async (error: unknown) => {
@@ -109,19 +109,19 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
       throw await listing.failure(host, place, error);
     });
     const { entries, files } = await listing.done;
-    options.say(`${host.name}: ${arrival.archive} is verified: ${entries} entries, ${megabytes(arrival.bytes)}`);
-    return backupRecord(place, { ...arrival, sha256 }, files, new Date(started).toISOString());
+    options.say(`${host.name}: ${received.archive} is verified: ${entries} entries, ${megabytes(received.bytes)}`);
+    return backupRecord(place, { ...received, sha256 }, files, new Date(started).toISOString());
   });
 }
 
 const deliveryOf = (
   host: RemoteHost,
   options: ArchiveOptions,
-  place: BackupPlace,
-  prepared: Prepared,
+  place: BackupLocation,
+  prepared: PreparedArchive,
   tap: PassThrough,
 ) => ({
-  script: streamScript(place, prepared.ending),
+  script: streamArchiveScript(place, prepared.ending),
   what: `packing ${options.content.paths.join(", ")} into ${place.path}`,
   announced: prepared.announced,
   into: join(options.archive, host.name, place.file),
@@ -140,14 +140,14 @@ interface TarListing {
 }
 
 /** Lists the archive's entries while it is being downloaded. */
-function listWhilePassing(compressed: boolean) {
+function listWhileStreaming(compressed: boolean) {
   const tap = new PassThrough({ highWaterMark: 1 << 17 });
   const lines: string[] = [];
   let files = 0;
   const serials: Record<string, string> = {};
   const plain = compressed ? tap.pipe(createGunzip()) : tap;
   if (plain !== tap) tap.once("error", (error) => plain.destroy(error));
-  let broken: unknown;
+  let parseError: unknown;
   const done: Promise<TarListing> = readEntries(plain, {
     each: (entry) => {
       if (entry.type !== "folder") files += 1;
@@ -157,31 +157,31 @@ function listWhilePassing(compressed: boolean) {
     captured: (path, text) => (serials[path] = text.trim().slice(0, 200)),
   }).then(() => ({ entries: lines.length, files, lines, serials }));
   done.catch((error: unknown) => {
-    broken ??= error;
+    parseError ??= error;
     tap.destroy(error instanceof Error ? error : new Error(String(error)));
   });
   /** Returns the error to report: the tar parser's error if that caused the failure, or else `error`. */
-  const failure = async (host: RemoteHost, place: BackupPlace, error: unknown): Promise<unknown> => {
+  const failure = async (host: RemoteHost, place: BackupLocation, error: unknown): Promise<unknown> => {
     tap.destroy(new Error("the transfer broke"));
     await done.catch(() => undefined);
-    const isReaders = error === broken || (error instanceof RemoteError && error.cause === broken);
-    if (broken === undefined || !isReaders) return error;
+    const isParseError = error === parseError || (error instanceof RemoteError && error.cause === parseError);
+    if (parseError === undefined || !isParseError) return error;
     return new RemoteError({
       host: host.name,
       what: `reading the copy of ${place.path}`,
       outcome: "failed",
-      seen: `it is no whole archive (${broken instanceof Error ? broken.message : "unreadable"})`,
+      seen: `it is no whole archive (${parseError instanceof Error ? parseError.message : "unreadable"})`,
       remedy: "try again; if it happens again, look at that host",
-      cause: broken,
+      cause: parseError,
     });
   };
   return { tap, done, failure };
 }
 
-type Hashed = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
+type HashedCopy = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
 
-const backupRecord = (place: BackupPlace, arrival: Hashed, files: number, takenAt: string): BackupRecord => ({
-  ...storedBackup(place, arrival, arrival.sha256),
+const backupRecord = (place: BackupLocation, received: HashedCopy, files: number, takenAt: string): BackupRecord => ({
+  ...storedBackup(place, received, received.sha256),
   files,
   takenAt,
 });
@@ -189,11 +189,11 @@ const backupRecord = (place: BackupPlace, arrival: Hashed, files: number, takenA
 function manifest(
   host: RemoteHost,
   options: ArchiveOptions,
-  place: BackupPlace,
-  prepared: Prepared,
+  place: BackupLocation,
+  prepared: PreparedArchive,
   counted: ArchiveCounts,
   listed: TarListing,
-  arrival: Hashed,
+  received: HashedCopy,
   started: number,
 ): object {
   return {
@@ -202,10 +202,10 @@ function manifest(
     host: host.name,
     machineId: prepared.machineId,
     run: options.run,
-    ...backupRecord(place, arrival, counted.files, new Date(started).toISOString()),
+    ...backupRecord(place, received, counted.files, new Date(started).toISOString()),
     seconds: (Date.now() - started) / 1000,
     encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
-    restore: manualRestore(place, arrival),
+    restore: manualRestore(place, received),
     paths: prepared.paths,
     absent: prepared.absent,
     leftOut: options.leftOut ?? [],
@@ -218,11 +218,11 @@ function manifest(
 }
 
 /** Returns the commands for restoring the archive without this program. */
-function manualRestore(place: BackupPlace, arrival: Hashed): string[] {
+function manualRestore(place: BackupLocation, received: HashedCopy): string[] {
   const z = place.file.endsWith(".gz") ? "z" : "";
-  const open = arrival.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
+  const open = received.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
   return [
-    `${open}sha256sum ${place.file}   # must be ${arrival.sha256}`,
+    `${open}sha256sum ${place.file}   # must be ${received.sha256}`,
     `tar -t${z}vf ${place.file}   # look first: paths are relative to /`,
     `mkdir -m 700 /root/restore && tar -x${z}pf ${place.file} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
     "cp -a /root/restore/etc/<what is wanted> /etc/<where it was>   # as root, on the host it came from",
@@ -247,12 +247,12 @@ export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): str
 /** @param root a prefix for every path on the host, used by tests */
 export async function contentOfBackup(context: StepContext, step: Step<"backup">, root = ""): Promise<ArchiveContent> {
   if (step.what !== "master") return etcdConfigContent;
-  const paths = [...masterContent.paths, ...(step.mounted ?? [])];
-  if (!step.withCredentials) return { ...masterContent, paths };
+  const paths = [...masterArchiveContent.paths, ...(step.mounted ?? [])];
+  if (!step.withCredentials) return { ...masterArchiveContent, paths };
   const table = destroyableCredentials(step.host, context.change.settings.backup.directory);
   const files = await probeDestroyableFiles(remoteHostOf(context, step.host), table, root);
-  const elsewhere = files.filter(({ path, listedAs = path }) => pathsBeyond(paths, [listedAs]).length > 0);
-  return { ...masterContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
+  const elsewhere = files.filter(({ path, listedAs = path }) => pathsOutside(paths, [listedAs]).length > 0);
+  return { ...masterArchiveContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
 }
 
 /** Runs a `backup` step. Each archive of the set is created once per run, even if a drill also requests it. */
@@ -276,5 +276,5 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
 
 const archiveManifest = storedFileSchema.extend({ files: z.number() });
 
-export const orLaterBackup = async (record: StoredFile, kind: ArchiveOptions["kind"]): Promise<StoredFile> =>
-  (await successorOfLost(record, kind, archiveManifest)) ?? record;
+export const backupOrSuccessor = async (record: StoredFile, kind: ArchiveOptions["kind"]): Promise<StoredFile> =>
+  (await findReplacement(record, kind, archiveManifest)) ?? record;

@@ -3,36 +3,36 @@ import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { messageOf } from "../formats/text/refusal.ts";
-import { takingTurns } from "../remote/machine/concurrently.ts";
+import { createLimiter } from "../remote/machine/concurrently.ts";
 import { lastDrillsIn } from "./drill/collect-last-drills.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";
 
-export interface PruneOrder extends Omit<PruneOptions, "spared"> {
+export interface PruneRequest extends Omit<PruneOptions, "spared"> {
   /** If true, old backups are deleted only after this run's set has booted in a drill. */
   readonly drill: boolean;
 }
 
 /** Never throws. The new backups are already safe, so a failure here is only a warning. */
-export async function pruneBackups(order: PruneOrder): Promise<void> {
+export async function pruneBackups(request: PruneRequest): Promise<void> {
   try {
-    const { passed, damaged } = await lastDrillsIn(order.archive);
-    if (order.drill && passed?.set !== order.current)
-      order.say("this run's set has not booted yet, so no old backup is removed");
+    const { passed, damaged } = await lastDrillsIn(request.archive);
+    if (request.drill && passed?.set !== request.current)
+      request.say("this run's set has not booted yet, so no old backup is removed");
     else if (damaged !== undefined)
-      order.warn(`Old backups were not removed, because the last set that booted is unknown: ${damaged}`);
-    else await removeExpiredBackups({ ...order, spared: passed === undefined ? [] : [passed.set] });
+      request.warn(`Old backups were not removed, because the last set that booted is unknown: ${damaged}`);
+    else await removeExpiredBackups({ ...request, spared: passed === undefined ? [] : [passed.set] });
   } catch (error) {
-    order.warn(`Old backups were not removed: ${messageOf(error)}`);
+    request.warn(`Old backups were not removed: ${messageOf(error)}`);
   }
 }
 
 /** Two resources can reach this step at the same time, so the calls are serialized. */
-const inTurn = takingTurns(1);
+const oneAtATime = createLimiter(1);
 
 export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {
   const { session, change, say } = context;
   const { directory, keep, drill } = change.settings.backup;
-  return inTurn(() =>
+  return oneAtATime(() =>
     pruneBackups({
       archive: session.archive,
       directory,

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
 import type { ItemFiles } from "../cluster/master/configured-files.ts";
-import { pathsBeyond } from "../cluster/master/pod-mounts.ts";
+import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import {
   type FileContents,
   type ProfileFacts,
@@ -24,16 +24,16 @@ import { readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
 /** This limit stops a loop of symbolic links. */
-const mostLinks = 20;
+const maxLinkDepth = 20;
 
 /** Resolves the archive's symbolic links in any component of the path. */
-function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, left = mostLinks): string {
+function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, remaining = maxLinkDepth): string {
   const names = path.split("/");
-  for (let depth = 2; depth <= names.length && left > 0; depth += 1) {
+  for (let depth = 2; depth <= names.length && remaining > 0; depth += 1) {
     const link = names.slice(0, depth).join("/");
     const { type, target = "" } = entries.get(link) ?? {};
     if (type === "symlink")
-      return resolveLinks(posix.resolve(posix.dirname(link), target, ...names.slice(depth)), entries, left - 1);
+      return resolveLinks(posix.resolve(posix.dirname(link), target, ...names.slice(depth)), entries, remaining - 1);
   }
   return path;
 }
@@ -47,10 +47,10 @@ export async function readArchivedContents(
   const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
   const isRestored = (path: string): boolean =>
-    ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsBeyond(paths, [path]).length === 0;
-  const sourcesOf = (some: readonly string[]): Record<string, string> =>
+    ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsOutside(paths, [path]).length === 0;
+  const sourcesOf = (list: readonly string[]): Record<string, string> =>
     Object.fromEntries(
-      some
+      list
         .map((path) => [path, resolveLinks(posix.normalize(path), entries)] as const)
         .filter(([, to]) => isRestored(to)),
     );

@@ -2,14 +2,14 @@
 import { join } from "node:path";
 import {
   credentialMatcher,
-  hasSearchedContent,
+  hasCredentialContent,
   isHomeKubeconfig,
   isRestorable,
   isSearchedPath,
-  largestCredential,
-  largestSearchedFile,
+  maxCredentialBytes,
+  maxSearchedFileBytes,
 } from "../cluster/credentials/paths.ts";
-import { missingFilesScript, parseChosen, usableHomesScript } from "../cluster/credentials/restore-scripts.ts";
+import { missingFilesScript, parseSelectedItems, usableHomesScript } from "../cluster/credentials/restore-scripts.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
@@ -20,13 +20,13 @@ import type { Settings } from "../formats/settings.ts";
 import { sh } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
-import { lookAtFiles, readBackup } from "./restore/apply.ts";
+import { probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
 /** The API cannot start without these files. Other credentials are restored only if an archive has them. */
-const essentials = [
+const essentialFiles = [
   masterPaths.masterConfig,
   ...["master.server.key", "master.etcd-client.key", "openshift-master.kubeconfig"].map(
     (file) => `${masterPaths.masterFolder}/${file}`,
@@ -34,7 +34,7 @@ const essentials = [
 ];
 
 /** Returns undefined if nothing is missing or needs restoring. Never throws. `root` is a path prefix for tests. */
-export async function lookAtCredentials(
+export async function collectCredentials(
   session: ProbeContext,
   name: string,
   { address, machine, roles }: ReturningMaster,
@@ -48,16 +48,16 @@ export async function lookAtCredentials(
   const folder = join(session.archive, name);
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
   const needed = [
-    ...essentials,
+    ...essentialFiles,
     ...(roles.includes("etcd") ? ["peer.key", "server.key"].map((file) => `${masterPaths.etcdFolder}/${file}`) : []),
   ];
   const candidates = [...new Set([...needed, ...archives.flatMap(({ listed }) => listed)])].filter(
     (path) => (isNamed(path) || isSearchedPath(table, path)) && !/[\0-\x1f\ufffd]/.test(path),
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
-  const missing = await askToChoose(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
+  const missing = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
   if (typeof missing === "string") return { unknown: `its credentials could not be listed (${missing})` };
-  let flaw = `no archive of this machine in ${folder} has them`;
+  let problem = `no archive of this machine in ${folder} has them`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missing.includes(path));
     if (paths.length === 0) break;
@@ -67,17 +67,17 @@ export async function lookAtCredentials(
       if (restorable.paths.length === 0) break;
       return restorable;
     } catch (error) {
-      flaw = messageOf(error);
+      problem = messageOf(error);
     }
   }
-  const unusable = await absentAmong(host, needed, root);
-  return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${flaw}` };
+  const unusable = await findMissing(host, needed, root);
+  return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${problem}` };
 }
 
 /** Runs a script that selects some of `items`. @throws RemoteError; Error if the output is incomplete */
-async function askToChoose<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
+async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
   const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
-  const chosen = parseChosen((await host.ask(script, options)).stdout, items);
+  const chosen = parseSelectedItems((await host.ask(script, options)).stdout, items);
   if (chosen === undefined) throw new Error("no whole answer");
   return chosen;
 }
@@ -94,10 +94,12 @@ async function readCredentials(
   const wanted = paths.filter((path) => {
     const entry = entries.get(path);
     const { size = Infinity } = (entry?.type === "link" ? entries.get(`/${entry.target ?? ""}`) : entry) ?? {};
-    return isRestorable(path, size) && (isNamed(path) || size <= largestSearchedFile);
+    return isRestorable(path, size) && (isNamed(path) || size <= maxSearchedFileBytes);
   });
-  const files = await readVerifiedFiles(backup, wanted, settings, largestCredential);
-  return files.filter(({ entry, bytes }) => isNamed(`/${entry.path}`) || hasSearchedContent(bytes.toString("latin1")));
+  const files = await readVerifiedFiles(backup, wanted, settings, maxCredentialBytes);
+  return files.filter(
+    ({ entry, bytes }) => isNamed(`/${entry.path}`) || hasCredentialContent(bytes.toString("latin1")),
+  );
 }
 
 export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
@@ -109,17 +111,17 @@ async function planRestore(
   files: readonly ArchivedFile[],
   root: string,
 ): Promise<ArchivedCredentials> {
-  const own = files.filter((file) => !belongsInHome(file));
-  if (own.length > 0) await placeOnHost(host, own, root);
+  const clusterFiles = files.filter((file) => !belongsInHome(file));
+  if (clusterFiles.length > 0) await locateOnHost(host, clusterFiles, root);
   const inHomes = files.filter(belongsInHome).map(({ entry }) => entry);
-  const usable = inHomes.length === 0 ? [] : await askToChoose(host, usableHomesScript(inHomes, root), inHomes);
+  const usable = inHomes.length === 0 ? [] : await selectOnHost(host, usableHomesScript(inHomes, root), inHomes);
   const factsOf = (path: string): FileFacts | undefined => {
-    const file = own.find(({ entry }) => `/${entry.path}` === path);
+    const file = clusterFiles.find(({ entry }) => `/${entry.path}` === path);
     return file && fileFromBytes(path, file.bytes);
   };
   return {
     archive,
-    paths: [...own.map(({ entry }) => entry), ...usable].map(({ path }) => `/${path}`),
+    paths: [...clusterFiles.map(({ entry }) => entry), ...usable].map(({ path }) => `/${path}`),
     skipped: inHomes.filter((entry) => !usable.includes(entry)).map(({ path }) => `/${path}`),
     masterConfig: factsOf(masterPaths.masterConfig),
     masterEnv: factsOf(masterPaths.masterEnv),
@@ -132,7 +134,7 @@ async function planRestore(
  * @param root a prefix for every path, used by tests
  * @throws Refusal if a file cannot be restored there
  */
-export async function placeOnHost(
+export async function locateOnHost(
   host: RemoteHost,
   archived: readonly ArchivedFile[],
   root = "",
@@ -149,12 +151,12 @@ done`;
     return { ...file, entry: { ...file.entry, path: (targets.get(top) ?? top) + file.entry.path.slice(top.length) } };
   });
   const entries = files.map(({ entry }) => entry);
-  const { machineId, seen } = await lookAtFiles(host, entries, root);
+  const { machineId, seen } = await probeFiles(host, entries, root);
   return { machineId, files, differences: compareFiles(entries, seen) };
 }
 
 /** Returns the paths that are missing or empty on the host. A link to a file counts as that file. */
-async function absentAmong(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
+async function findMissing(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
   const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
   const options = { what: "looking for the credentials that it needs", deadline: 30 };
   const present = await queryHost(host, script, options, (stdout) => stdout.split("\n"));

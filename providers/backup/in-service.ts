@@ -39,13 +39,13 @@ export function hostsInService(world: World, change: Change): { change: Change; 
     if (!(name in declared)) return undefined;
     const roles = isReachable(facts) ? host.roles.filter((role) => servesAs(role, facts)) : [];
     const main = host.roles.includes("master") ? "master" : "etcd";
-    const idle =
+    const reason =
       main === "master"
         ? "it has no master-config.yaml, or no static pod of the API"
         : "it has no etcd.conf, or runs no etcd";
     if (!roles.includes(main))
       missed.push(
-        `${name} is not backed up: ${isReachable(facts) ? idle : (facts?.unreachable ?? "it was not looked at")}`,
+        `${name} is not backed up: ${isReachable(facts) ? reason : (facts?.unreachable ?? "it was not looked at")}`,
       );
     return roles.length === 0 ? undefined : { ...host, roles };
   });

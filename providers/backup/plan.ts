@@ -1,6 +1,6 @@
-import { masterContent, tarSkipsVolumes } from "../cluster/archive/script.ts";
+import { masterArchiveContent, tarExcludeVolumes } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
-import { mountsOf, pathsBeyond } from "../cluster/master/pod-mounts.ts";
+import { mountsOf, pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { leavesAs, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import { leavingMasterFacts } from "../engine/model/planner.ts";
@@ -50,8 +50,8 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   // Credentials are destroyed only if an archive holds them, so they are backed up too.
   const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
   const files = destroyed ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
-  const mounted = pathsBeyond(masterContent.paths, saved);
-  const elsewhere = pathsBeyond([...masterContent.paths, ...mounted], files);
+  const mounted = pathsOutside(masterArchiveContent.paths, saved);
+  const elsewhere = pathsOutside([...masterArchiveContent.paths, ...mounted], files);
   const encrypted = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
   return {
     do: "backup",
@@ -62,7 +62,7 @@ export function masterBackupStep(host: string, world: World, change: Change): St
     ...(destroyed && { withCredentials: true }),
     title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both`,
     commands: [
-      `tar -cf - ${tarSkipsVolumes} -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      `tar -cf - ${tarExcludeVolumes} -C / ${[...masterArchiveContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
       ...(destroyed ? [`# also those of ${elsewhere.join(" ")} that will be destroyed; ~ is every home folder`] : []),
       ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
     ],

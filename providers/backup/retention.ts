@@ -48,7 +48,7 @@ export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : `${kind} ${host}`;
 
 /** Returns the sets that must be kept in full, including the newest `keep` that are complete and verified. */
-export function sparedSets(copies: readonly BackupCopy[], { keep, current, now, spared }: RetentionPolicy): string[] {
+export function setsToKeep(copies: readonly BackupCopy[], { keep, current, now, spared }: RetentionPolicy): string[] {
   const restorable = backupSetsOf(copies, now).filter(
     (set) => !set.isAhead && isCompleteSet(set) && set.files.every(({ verified }) => verified),
   );
@@ -56,13 +56,13 @@ export function sparedSets(copies: readonly BackupCopy[], { keep, current, now, 
 }
 
 /**
- * A file expires if its series has `keep` newer verified entries and its set is not in `sparedSets`. Nothing expires in
+ * A file expires if its series has `keep` newer verified entries and its set is not in `setsToKeep`. Nothing expires in
  * a series that has no file from this run (its host is retired or down), or whose host is out of service. A set dated
  * in the future neither counts nor expires, because its real age is unknown. The caller must check that this run's set
  * is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
-  const spared = new Set(sparedSets(copies, policy));
+  const spared = new Set(setsToKeep(copies, policy));
   const replaceable = copies.filter(
     (copy) => seriesOf(copy) === "snapshot" || policy.outOfService?.includes(copy.host) !== true,
   );

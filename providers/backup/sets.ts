@@ -1,6 +1,6 @@
 /** A backup set consists of the backup files that one run created. */
 import { masterPaths } from "../cluster/paths.ts";
-import { type BackupKind, backupRunIn, namePattern } from "../formats/backup-names.ts";
+import { type BackupKind, parseBackupSet, backupNamePattern } from "../formats/backup-names.ts";
 import { groupBy } from "../formats/collections.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
@@ -24,12 +24,12 @@ export interface BackupSet<T extends ListedBackup = ListedBackup> {
 const backupKinds = ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const satisfies readonly BackupKind[];
 
 /** Picks the finished backups from the file names in a host's folder. */
-export const backupsAmong = (names: readonly string[], folder: string, host: string): ListedBackup[] =>
+export const backupFilesIn = (names: readonly string[], folder: string, host: string): ListedBackup[] =>
   backupKinds.flatMap((kind) => {
-    const pattern = new RegExp(`^${namePattern(kind, host)}(?:\\.age)?$`);
+    const pattern = new RegExp(`^${backupNamePattern(kind, host)}(?:\\.age)?$`);
     return names
       .filter((name) => pattern.test(name))
-      .map((name) => ({ kind, host, set: backupRunIn(name), archive: `${folder}/${name}` }));
+      .map((name) => ({ kind, host, set: parseBackupSet(name), archive: `${folder}/${name}` }));
   });
 
 /** Returns the start time of the set's run, in milliseconds since the epoch. */
@@ -58,7 +58,7 @@ export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number,
 /** Groups the files into sets, sorted as by `newestFirst`. */
 export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
   const sets = [...groupBy(files, ({ set }) => set)]
-    .map(([name, some]) => ({ name, files: some, isAhead: isInFuture(timeOfSet(name), now) }))
+    .map(([name, group]) => ({ name, files: group, isAhead: isInFuture(timeOfSet(name), now) }))
     .sort((a, b) => (a.name < b.name ? 1 : -1));
   return newestFirst(sets, ({ name }) => timeOfSet(name), now);
 }
@@ -70,13 +70,13 @@ const neededToBoot = {
 } as const;
 
 /** Describes the files that a set is missing in order to boot. Empty if the set is complete. */
-const gapsIn = ({ files }: Pick<BackupSet, "files">): string =>
+const listGaps = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(neededToBoot)
-    .flatMap(([kind, words]) => (files.some((file) => file.kind === kind) ? [] : `no ${words}`))
+    .flatMap(([kind, label]) => (files.some((file) => file.kind === kind) ? [] : `no ${label}`))
     .join(", ");
 
 /** A set is complete if a cluster can be started from it. It can still lack a host that was down. */
-export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => gapsIn(set) === "";
+export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => listGaps(set) === "";
 
 /**
  * Chooses the newest complete set, or the named one. Also returns a message for each newer set that was skipped.
@@ -90,15 +90,15 @@ export function chooseBackupSet(
   named?: string,
 ): { set: BackupSet; passedOver: string[] } {
   const isNamed = ({ name }: BackupSet): boolean =>
-    [name, name.slice(9)].includes(backupRunIn(named ?? "") || (named ?? ""));
+    [name, name.slice(9)].includes(parseBackupSet(named ?? "") || (named ?? ""));
   const candidates = named === undefined ? sets : sets.filter(isNamed);
   const at = candidates.findIndex(isCompleteSet);
-  const incomplete = (at < 0 ? candidates : candidates.slice(0, at)).map((set) => `${set.name} has ${gapsIn(set)}`);
+  const incomplete = (at < 0 ? candidates : candidates.slice(0, at)).map((set) => `${set.name} has ${listGaps(set)}`);
   const set = candidates[at];
-  const ahead = candidates
+  const futureSets = candidates
     .slice(at + 1)
     .flatMap(({ name, isAhead }) => (isAhead ? `${name} is dated in the future` : []));
-  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isAhead ? [] : ahead)] };
+  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isAhead ? [] : futureSets)] };
   const complete = sets.filter(isCompleteSet).map(({ name }) => name);
   const wanted = named === undefined ? "complete set of backups" : `complete set "${escapeControls(named)}"`;
   const seen = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;

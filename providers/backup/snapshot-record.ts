@@ -9,7 +9,7 @@ export interface StoredCopy extends StoredFile {
 }
 
 /** The result of a snapshot's test restore. It is stored in the state, the manifest and the stack's outputs. */
-export type Rehearsal =
+export type TestRestore =
   | {
       rehearsed: true;
       /** `this machine`, or the name of the host that ran the test restore. */
@@ -31,7 +31,7 @@ export interface SnapshotRecord extends StoredCopy {
   keys: number;
   /** The number of keys in the live cluster at `revision`. */
   liveKeys: number;
-  rehearsal: Rehearsal;
+  rehearsal: TestRestore;
   /** The name of the host on which the snapshot was taken. */
   member: string;
   /** ISO 8601, in UTC. */

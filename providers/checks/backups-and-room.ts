@@ -5,27 +5,35 @@ import { sumOf } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
-const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+const formatMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** Requires twice the estimated disk space, both on each host that is backed up and on this machine for all copies. */
-export const checkBackupRoom: PreflightCheck = (world, change) => {
+export const checkBackupSpace: PreflightCheck = (world, change) => {
   const { archive, directory } = change.settings.backup;
-  const needs = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {
+  const hostNeeds = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts)) return [];
-    const data = facts.etcd?.status?.dbSize ?? 0;
-    return [{ name, free: facts.freeForBackup, need: 2 * facts.backupNeed + 2 * data, files: facts.backupNeed, data }];
+    const dbSize = facts.etcd?.status?.dbSize ?? 0;
+    return [
+      {
+        name,
+        free: facts.freeForBackup,
+        need: 2 * facts.backupNeed + 2 * dbSize,
+        files: facts.backupNeed,
+        data: dbSize,
+      },
+    ];
   });
-  const here = 2 * (sumOf(needs, (host) => host.files) + Math.max(0, ...needs.map((host) => host.data)));
+  const localNeed = 2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.data)));
   const { freeForArchive, keyFlaw, drillFlaw } = world.local;
   const refusals: Refusal[] = [];
-  const requireRoom = (name: string, folder: string, free: number | undefined, need: number, or = ""): void => {
+  const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
     if (free === undefined || free >= need) return;
-    const lack = `${inMebibytes(free)} are free for backups below ${folder} and ${inMebibytes(need)} are needed`;
-    refusals.push(new Refusal("no-room", `${name}: ${lack}: make room first${or}`, { about: name }));
+    const shortage = `${formatMebibytes(free)} are free for backups below ${folder} and ${formatMebibytes(need)} are needed`;
+    refusals.push(new Refusal("no-room", `${name}: ${shortage}: make room first${hint}`, { about: name }));
   };
-  for (const { name, free, need } of needs) requireRoom(name, directory, free, need);
-  requireRoom("this machine", archive, freeForArchive, here, ", or name another backup.archive");
+  for (const { name, free, need } of hostNeeds) requireSpace(name, directory, free, need);
+  requireSpace("this machine", archive, freeForArchive, localNeed, ", or name another backup.archive");
   if (keyFlaw !== undefined) refusals.push(new Refusal("backup-encrypt", keyFlaw));
   if (drillFlaw !== undefined) refusals.push(new Refusal("drill-impossible", drillFlaw));
   return { refusals };

@@ -4,7 +4,7 @@ import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.t
 import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
-import { isEtcdApart } from "../formats/roles.ts";
+import { hasSeparateEtcd } from "../formats/roles.ts";
 import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 /** Each set holds declared host names. */
@@ -16,18 +16,18 @@ export interface BrokenHosts {
   readonly api: ReadonlySet<string>;
 }
 
-export function brokenHosts(world: World, change: Change): BrokenHosts {
-  const among = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
+export function findBrokenHosts(world: World, change: Change): BrokenHosts {
+  const brokenAmong = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
     new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
   return {
-    silent: among(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
-    etcd: among(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
-    api: among(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
+    silent: brokenAmong(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
+    etcd: brokenAmong(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
+    api: brokenAmong(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
   };
 }
 
 /** Treats members whose faults are already reported as healthy, so that only other reasons to refuse are found. */
-export const asRepaired = (
+export const assumeRepaired = (
   members: readonly ObservedMember[],
   isReported: (member: ObservedMember) => boolean,
 ): ObservedMember[] =>
@@ -36,28 +36,32 @@ export const asRepaired = (
 const memberCountRisks = ["below-three-masters", "even-members"];
 
 /** Returns the end of a "repair it" sentence that offers to retire the broken masters, or "" if that is not possible. */
-export function orRetireInstead(world: World, change: Change, before: HostAddresses | undefined): string {
-  const broken = brokenHosts(world, change);
-  const some = [...broken.etcd];
-  const view = stayingEtcd(world, change);
-  const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
-  if (members === undefined || isEtcdApart(stayingHosts(change)) || some.some((name) => before?.[name] === undefined))
+export function retireInsteadAdvice(world: World, change: Change, before: HostAddresses | undefined): string {
+  const broken = findBrokenHosts(world, change);
+  const names = [...broken.etcd];
+  const etcdSource = stayingEtcd(world, change);
+  const members = etcdSource && undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
+  if (
+    members === undefined ||
+    hasSeparateEtcd(stayingHosts(change)) ||
+    names.some((name) => before?.[name] === undefined)
+  )
     return "";
   const reasonsWith = (acknowledge: readonly string[]) =>
-    decideRemovals({ members, leaving: some, acknowledge }).reasons;
-  if (some.length === 0 || reasonsWith(memberCountRisks).length > 0) return "";
-  const gone = some.filter((name) => broken.silent.has(name)).map((name) => `host-gone:${name}`);
+    decideRemovals({ members, leaving: names, acknowledge }).reasons;
+  if (names.length === 0 || reasonsWith(memberCountRisks).length > 0) return "";
+  const gone = names.filter((name) => broken.silent.has(name)).map((name) => `host-gone:${name}`);
   const risks = [...missingRisks(reasonsWith([])), ...gone].map((risk) => `\`${risk}\``);
-  const accepted = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
-  return `, or${gone.length === 0 ? "" : ", if the machine is lost for good,"} retire ${some.join(" and ")} instead${accepted}`;
+  const riskHint = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
+  return `, or${gone.length === 0 ? "" : ", if the machine is lost for good,"} retire ${names.join(" and ")} instead${riskHint}`;
 }
 
 /** Returns advice on how to continue without a host's etcd member. The text is empty if the host has no member. */
-export function orWithoutMember(name: string, world: World, change: Change): { text: string; risks: string[] } {
+export function skipMemberAdvice(name: string, world: World, change: Change): { text: string; risks: string[] } {
   if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
-  const out = staysAs(name, change, "master")
+  const removalHint = staysAs(name, change, "master")
     ? "`etcd: false` in its line takes the member alone out"
     : `deleting its line retires it${isReachable(world.hosts[name]) ? "" : `, which asks for \`host-gone:${name}\``}`;
   const risk = memberDownRisk(name);
-  return { text: `. To go on meanwhile, acknowledge \`${risk}\`; ${out}`, risks: [risk] };
+  return { text: `. To go on meanwhile, acknowledge \`${risk}\`; ${removalHint}`, risks: [risk] };
 }

@@ -1,13 +1,13 @@
 /** Checks that every certificate authority (CA) on a leaving host can be handed over to a remaining host. */
 import {
   type CaHolders,
-  authorityLost,
-  changeForAuthority,
+  caLostRisk,
+  changeForCa,
   findCaHolders,
-  doubledAuthorities,
-  keepersOf,
+  describeCaConflicts,
+  eligibleCaHosts,
 } from "../actions/ca-holders.ts";
-import { refuseDistrusted, refuseHandOver } from "../actions/ca-refusals.ts";
+import { refuseUntrustedCa, refuseCaHandover } from "../actions/ca-refusals.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
@@ -15,73 +15,74 @@ import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
-import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
+import { isStillInCluster } from "./reaching-the-hosts/unreachable.ts";
 
 /** Without the CAs no node or etcd member can ever be added, so the user must acknowledge losing one. */
-export const checkAuthorities: PreflightCheck = (world, whole) => {
-  const judgements = (["openshift", "etcd"] as const).map((name) => {
-    const change = changeForAuthority(whole, name);
-    const custody = findCaHolders(world, change, name);
+export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
+  const results = (["openshift", "etcd"] as const).map((name) => {
+    const change = changeForCa(fullChange, name);
+    const holders = findCaHolders(world, change, name);
     return {
-      refusals: [...refuseHandOver(world, change, custody), ...refuseLostAuthority(world, change, custody)],
-      notes: authorityCustodyNotes(world, change, custody),
+      refusals: [...refuseCaHandover(world, change, holders), ...refuseLostCa(world, change, holders)],
+      notes: caHolderNotes(world, change, holders),
     };
   });
-  const { refusals, notes } = mergeCheckResults(judgements);
-  const left = notes.includes(newAuthorityNote)
+  const { refusals, notes } = mergeCheckResults(results);
+  const left = notes.includes(newCaNote)
     ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
     : [];
   return { refusals, notes, left };
 };
 
 /** Refuses the change if no reachable host has the CA, and an unreachable leaving host may have had it. */
-function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: CaHolders): Refusal[] {
+function refuseLostCa(world: World, change: Change, { name, held, holder, order }: CaHolders): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
   // The CA is on the first host of the [etcd] group, which is only down temporarily.
   if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
   const { what } = caDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
   return leavingHostNames(change)
-    .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
+    .filter((host) => !isReachable(world.hosts[host]) && isStillInCluster(host, world, change, undefined))
     .map((host) => {
       const encrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
       const isLocked = encrypted && change.settings.backup.identity === undefined;
       const remedy = isLocked
         ? `archives in ${folder(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
-        : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${authorityLost}\``;
+        : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${caLostRisk}\``;
       return new Refusal(
         isLocked ? "archive-encrypted" : "authority-lost",
         `${host} cannot be asked and no ${leavesAs(host, change, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
-        { about: `${host} ${name}`, risks: isLocked ? [] : [authorityLost] },
+        { about: `${host} ${name}`, risks: isLocked ? [] : [caLostRisk] },
       );
     });
 }
 
-const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(authorityLost);
+const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(caLostRisk);
 
-const newAuthorityNote =
+const newCaNote =
   "etcd has no certificate authority any more: until there is a new one, no member can be added and no certificate of etcd renewed";
 
-function authorityCustodyNotes(world: World, change: Change, custody: CaHolders): string[] {
-  const { order, holder, name } = custody;
-  const staying = keepersOf(change, name);
+function caHolderNotes(world: World, change: Change, holders: CaHolders): string[] {
+  const { order, holder, name } = holders;
+  const staying = eligibleCaHosts(change, name);
   const { what, group } = caDetails[name];
-  const nobody = noHostLeaves(change);
+  const noneLeaves = noHostLeaves(change);
   const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
-  const unanswered = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const unreachableFirst = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
   const isLost =
-    name === "etcd" && holder === undefined && custody.held.length === 0 && !nobody && isLossAccepted(change);
-  const notes = isLost ? [newAuthorityNote] : [];
-  if (nobody) notes.push(...doubledAuthorities(custody), ...refusalTexts(refuseDistrusted(world, change, custody)));
+    name === "etcd" && holder === undefined && holders.held.length === 0 && !noneLeaves && isLossAccepted(change);
+  const notes = isLost ? [newCaNote] : [];
+  if (noneLeaves)
+    notes.push(...describeCaConflicts(holders), ...refusalTexts(refuseUntrustedCa(world, change, holders)));
   if (holder === undefined) return notes;
   if (holder.host in staying && !isLeaving(first, change) && holder.host !== firstStaying)
     notes.push(
       `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
     );
   const isOnHost = holder.made === undefined && holder.archive === undefined;
-  if (unanswered !== undefined && isOnHost && isStillNamed(unanswered, world, change, undefined))
+  if (unreachableFirst !== undefined && isOnHost && isStillInCluster(unreachableFirst, world, change, undefined))
     notes.push(
-      `${unanswered} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
+      `${unreachableFirst} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
     );
   return notes;
 }

@@ -35,8 +35,8 @@ async function listCertificatesOf(
   // Connecting to an unreachable host again would only cause another timeout.
   if (facts !== undefined && "unreachable" in facts) return { unknown: facts.unreachable };
   const config = ifReachable(world.hosts[host.name])?.files.masterConfig;
-  const more = config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text)).certificates;
-  return session.driver.probes.hostCertificates(host, more);
+  const configured = config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text)).certificates;
+  return session.driver.probes.hostCertificates(host, configured);
 }
 
 /** Never throws: failed queries are listed in `unchecked`. */
@@ -44,22 +44,22 @@ export async function collectCertificateReport(session: FactSource, world: World
   const { probes, clock } = session.driver;
   const { masters, etcd, nodes } = session.settings;
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));
-  const serving = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
+  const readyMaster = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
   const noApi = { unknown: "no master's API is ready" };
-  const [secrets, pending, ofHosts] = await Promise.all([
-    serving ? probes.secretCertificates(session.host(...serving)) : noApi,
-    serving ? probes.pendingRequests(session.host(...serving)) : noApi,
+  const [secrets, pending, hostLists] = await Promise.all([
+    readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApi,
+    readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApi,
     runConcurrently(hosts, concurrentHosts, async ([host, address]) => ({
       what: `the certificates of ${host}`,
       place: { host },
       list: await listCertificatesOf(session.host(host, address), session, world),
     })),
   ]);
-  const sources = [...ofHosts, { what: "the certificates of the router and the registry", place: {}, list: secrets }];
+  const sources = [...hostLists, { what: "the certificates of the router and the registry", place: {}, list: secrets }];
   const limit = clock.now() / 1000 + expiryWarningDays * 86_400;
   return {
     expiring: sources
-      .flatMap(({ place, list }) => ("unknown" in list ? [] : list.certificates.map((each) => ({ ...each, ...place }))))
+      .flatMap(({ place, list }) => ("unknown" in list ? [] : list.certificates.map((cert) => ({ ...cert, ...place }))))
       .filter(({ expires }) => expires <= limit)
       .toSorted((a, b) => a.expires - b.expires),
     requests: "unknown" in pending ? [] : pending.requests,

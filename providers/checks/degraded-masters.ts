@@ -26,20 +26,20 @@ export const checkDegradedMasters: PreflightCheck = (world, change) => {
     (part === "pool" && adoptedMasters(change).includes(master));
   const faults = findMasterFaults(world, change);
   return {
-    ...judgeRemainingControllers(faults, world, change),
+    ...checkRemainingControllers(faults, world, change),
     degraded: faults.filter((fault) => !isFixedByChange(fault)),
   };
 };
 
 /** Without controllers, evicted pods are not replaced. This check never blocks an etcd repair or a master's return. */
-function judgeRemainingControllers(
-  all: readonly MasterFault[],
+function checkRemainingControllers(
+  allFaults: readonly MasterFault[],
   world: World,
   change: Change,
 ): Partial<PreflightResult> {
   if (leavingMasters(change).length === 0 && !hasOperation(change, "nodeRemoval")) return {};
   const masters = stayingMasters(change);
-  const faults = all.filter(({ part }) => part === "controllers");
+  const faults = allFaults.filter(({ part }) => part === "controllers");
   if (masters.length === 0 || faults.length < masters.length) return {};
   const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
   const refusals = [new Refusal("no-controllers", text)];

@@ -19,14 +19,19 @@ export interface DestructionFacts {
 }
 
 /** Returns the reason why the host's credentials must not be destroyed, or undefined if they may be. */
-export function objectionToDestroying(name: string, judged: DestructionFacts): string | undefined {
-  const facts = judged.world.hosts[name];
+export function findReasonNotToDestroy(name: string, context: DestructionFacts): string | undefined {
+  const facts = context.world.hosts[name];
   if (!isReachable(facts)) return `it could not be asked (${facts?.unreachable ?? "it was not looked at"})`;
-  return ofMachine(name, facts, judged) ?? ofCluster(name, judged) ?? ofHost(facts) ?? ofBalancer(name, judged);
+  return (
+    machineProblem(name, facts, context) ??
+    clusterProblem(name, context) ??
+    hostProblem(facts) ??
+    balancerProblem(name, context)
+  );
 }
 
 /** A haproxy that keeps running on the host may use the master's certificates, and could not reload without them. */
-function ofBalancer(name: string, { world }: DestructionFacts): string | undefined {
+function balancerProblem(name: string, { world }: DestructionFacts): string | undefined {
   const facts = world.balancers[name];
   if (facts === undefined) return undefined;
   if (!isReachable(facts)) return `its load balancer could not be checked (${facts.unreachable})`;
@@ -35,7 +40,7 @@ function ofBalancer(name: string, { world }: DestructionFacts): string | undefin
 }
 
 /** The machine must be the one that was retired, and not another machine that is in use. */
-function ofMachine(
+function machineProblem(
   name: string,
   { identity }: MasterFacts,
   { world, change, known, here }: DestructionFacts,
@@ -46,25 +51,25 @@ function ofMachine(
   if (identity.machineId !== machine)
     return `another machine answers there: its machine id is ${escapeControls(identity.machineId)}, and was ${machine}`;
   if (machine === here) return "pulumi runs on it, so its archive is not off the host";
-  const taker = successorOf(name, change);
-  if (taker !== undefined)
-    return `${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}`;
+  const successor = successorOf(name, change);
+  if (successor !== undefined)
+    return `${successor.by} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}`;
   const others = [
     ...Object.entries<object>(world.hosts),
     ...Object.entries<object>(world.balancers),
     ...Object.entries<object>(world.nodes),
   ];
-  const twin = others.find(
+  const duplicate = others.find(
     ([other, facts]) =>
       !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === machine,
   );
-  return twin === undefined
+  return duplicate === undefined
     ? undefined
-    : `${twin[0]} has the same machine id, so nobody can tell which of the two answers`;
+    : `${duplicate[0]} has the same machine id, so nobody can tell which of the two answers`;
 }
 
 /** The host must have left the cluster. If the cluster cannot be queried, nothing is destroyed. */
-function ofCluster(name: string, { world, change }: DestructionFacts): string | undefined {
+function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {
   if (isTraceUnknown(world, change)) return "no master that stays could say whether the cluster still has it";
   const { members, node, serves } = clusterTraceOf(name, world, change);
   if (members[0] !== undefined) return `it is still the etcd member ${members[0]}`;
@@ -74,7 +79,7 @@ function ofCluster(name: string, { world, change }: DestructionFacts): string | 
 
 const controlPlaneManifests = [apiPod.manifest, controllersPod.manifest, etcdPod.manifest];
 
-function ofHost(facts: MasterFacts): string | undefined {
+function hostProblem(facts: MasterFacts): string | undefined {
   const { pods, listeners, nodeService } = facts;
   if (hasEtcdService(facts)) return "its etcd service is not off";
   const [manifest] = controlPlaneManifests.filter((file) => pods.includes(file));

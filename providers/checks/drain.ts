@@ -1,15 +1,15 @@
 /** Checks what would block a drain or be lost in it: bare pods, local data, PDBs, Jobs and a stopped kubelet. */
 import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
-  budgetInWords,
+  describePdb,
   firstFew,
   isCountedByJob,
   isEvictable,
   isFinished,
   namespacedName,
-  rehearseDrain,
+  dryRunDrain,
 } from "../actions/drain/dry-run.ts";
-import { isCordonedOrOutOfPool, nodeStanding, nodeStandingInWords } from "../actions/drain/node-status.ts";
+import { isCordonedOrOutOfPool, nodeServiceStatus, describeNodeStatus } from "../actions/drain/node-status.ts";
 import type { PodFacts } from "../cluster/api/facts.ts";
 import { etcdPod } from "../cluster/paths.ts";
 import { leavesAs, leavingAs, leavingHostNames } from "../engine/model/change-hosts.ts";
@@ -24,36 +24,36 @@ import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 /** A host that is gone is not drained, but its bare pods are still lost. */
 export const checkDrains: PreflightCheck = (world, change) => {
   // A blocked node does not prevent the other nodes from being drained.
-  const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
-  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
+  const hasDrainableNode = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
+  const results = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
-    const moves = pods.filter(isEvictable);
-    const risks = { refusals: refuseRiskyPods(name, moves, change.settings.acknowledge), passing: [], notes: [] };
+    const evictable = pods.filter(isEvictable);
+    const risks = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge), passing: [], notes: [] };
     // Another check refuses this host. Report its risks now, so that they can be acknowledged with `host-gone`.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [risks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
-    const deletes = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
-    if ((moves.length === 0 && !deletes) || cannotBeDrained(name, world, change)) return [risks];
-    const judged = judgeRehearsal(name, pods, world, change);
-    return [risks, goesOn && isLeavingNode(name, change) ? withBlocksAsNotes(judged) : judged];
+    const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
+    if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [risks];
+    const result = checkSimulatedDrain(name, pods, world, change);
+    return [risks, hasDrainableNode && isLeavingNode(name, change) ? withBlocksAsNotes(result) : result];
   });
-  return mergeCheckResults(judgements);
+  return mergeCheckResults(results);
 };
 
-function withBlocksAsNotes({ passing, notes, ...judged }: PreflightResult): PreflightResult {
+function withBlocksAsNotes({ passing, notes, ...result }: PreflightResult): PreflightResult {
   const blocks = passing.filter(({ code }) => code === "drain-blocked");
   return {
-    ...judged,
+    ...result,
     passing: passing.filter((refusal) => !blocks.includes(refusal)),
     notes: [...refusalTexts(blocks), ...notes],
   };
 }
 
-function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
-  const bare = moves.filter((pod) => pod.owner === "");
-  const local = moves.filter((pod) => pod.localData);
-  const named = (some: readonly PodFacts[]) => some.map(namespacedName).join(", ");
-  const [evicting, deleting] = [`evict-bare-pods:${name}`, `local-data:${name}`];
+function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
+  const bare = evictable.filter((pod) => pod.owner === "");
+  const local = evictable.filter((pod) => pod.localData);
+  const listPods = (items: readonly PodFacts[]) => items.map(namespacedName).join(", ");
+  const [bareRisk, dataRisk] = [`evict-bare-pods:${name}`, `local-data:${name}`];
   const refusals: Refusal[] = [];
   const refuse = (code: RefusalCode, pods: readonly PodFacts[], risk: string, text: string): void => {
     if (pods.length > 0 && !acknowledged.includes(risk))
@@ -64,92 +64,95 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
   refuse(
     "bare-pods",
     bare,
-    evicting,
-    `that nothing will start again elsewhere (${named(bare)}): move them or let them end`,
+    bareRisk,
+    `that nothing will start again elsewhere (${listPods(bare)}): move them or let them end`,
   );
   refuse(
     "local-data",
     local,
-    deleting,
-    `with local data that a drain deletes (${named(local)}): save it or let them end`,
+    dataRisk,
+    `with local data that a drain deletes (${listPods(local)}): save it or let them end`,
   );
   return refusals;
 }
 
 /** Simulates the drain. A refusal caused by a PDB is temporary, because it may clear when the pods become ready. */
-function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
+function checkSimulatedDrain(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "they were not asked" };
-  const note = `${name}: the drain ${drainInWords(pods, podsToMove(name, world))}`;
-  const after = leftByEarlierRun(name, world, change);
+  const note = `${name}: the drain ${describeDrain(pods, podsToMove(name, world))}`;
+  const stateNote = describeCordonState(name, world, change);
   const refusals: Refusal[] = [];
   const passing: Refusal[] = [];
   const notes = [note];
-  const judgement = { refusals, passing, notes, routine: [note] };
+  const result = { refusals, passing, notes, routine: [note] };
   if ("unknown" in facts) {
-    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${after}`;
+    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${stateNote}`;
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
       passing.push(new Refusal("budgets-unanswered", text, { about: name }));
-    return judgement;
+    return result;
   }
-  const counted = pods.filter((pod) => isCountedByJob(pod, facts));
-  const { moves, several, blocking, slow } = rehearseDrain(name, pods, facts);
-  const unseen = moves.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
+  const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
+  const { moves: evictable, several, blocking, slow } = dryRunDrain(name, pods, facts);
+  const unlabeled = evictable.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
   for (const { pod, budgets = [] } of several) {
-    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${firstFew(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${after}`;
+    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${firstFew(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${stateNote}`;
     refusals.push(new Refusal("drain-blocked-for-ever", text, { about: `${name} ${namespacedName(pod)}` }));
   }
   for (const { budget, pods: held } of blocking) {
-    const text = `the drain of ${name} would be blocked: the budget ${budgetInWords(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${budgetRemedy(budget)}${after}`;
+    const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${pdbRemedy(budget)}${stateNote}`;
     passing.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
   }
-  if (counted.length > 0) {
-    const text = `the drain of ${name} would make Jobs do again what is done: ${firstFew(counted.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${after}`;
+  if (jobPods.length > 0) {
+    const text = `the drain of ${name} would make Jobs do again what is done: ${firstFew(jobPods.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${stateNote}`;
     passing.push(new Refusal("jobs-repeated", text, { about: name }));
   }
-  if (unseen.length > 0) {
-    const text = `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unseen)} were not seen; run this again${after}`;
+  if (unlabeled.length > 0) {
+    const text = `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unlabeled)} were not seen; run this again${stateNote}`;
     passing.push(new Refusal("labels-unseen", text, { about: name }));
   }
   for (const { budget, pods: held } of slow)
     notes.push(
-      `${name}: the budget ${budgetInWords(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
+      `${name}: the budget ${describePdb(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
     );
   for (const budget of facts.budgets)
     if (budget.empty && budget.selector === undefined && hasEvictablePod(budget.namespace, pods))
       notes.push(
         `the budget ${namespacedName(budget)} has an empty selector: before policy/v1 that selects no pod, so it protects nothing`,
       );
-  return judgement;
+  return result;
 }
 
 /** Example output: `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; …`. */
-function drainInWords(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
-  const named = (some: readonly PodFacts[]) => (some.length === 0 ? "" : ` (${firstFew(some.map(namespacedName))})`);
-  const ended = pods.filter(isFinished);
-  const deletes =
-    ended.length === 0 ? "" : ` and deletes ${ended.length} that ended${named(ended)}, with logs and local data`;
-  const stays = pods.filter((pod) => pod.owner === "DaemonSet").length;
-  const mirrored = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
-  return `moves ${countedPods(moving.length)}${named(moving)}${deletes}; it leaves ${countedPods(stays)} of daemon sets and ${countedPods(mirrored, "static pod")} where they are`;
+function describeDrain(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
+  const listPods = (items: readonly PodFacts[]) =>
+    items.length === 0 ? "" : ` (${firstFew(items.map(namespacedName))})`;
+  const finished = pods.filter(isFinished);
+  const deletesPods =
+    finished.length === 0
+      ? ""
+      : ` and deletes ${finished.length} that ended${listPods(finished)}, with logs and local data`;
+  const daemonPods = pods.filter((pod) => pod.owner === "DaemonSet").length;
+  const staticPods = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
+  return `moves ${formatPodCount(moving.length)}${listPods(moving)}${deletesPods}; it leaves ${formatPodCount(daemonPods)} of daemon sets and ${formatPodCount(staticPods, "static pod")} where they are`;
 }
 
 const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>
   pods.some((pod) => pod.namespace === namespace && isEvictable(pod));
 
-const countedPods = (n: number, noun = "pod"): string => `${n === 0 ? "no" : n} ${noun}${n === 1 ? "" : "s"}`;
+const formatPodCount = (n: number, noun = "pod"): string => `${n === 0 ? "no" : n} ${noun}${n === 1 ? "" : "s"}`;
 
 const emptySelectorNote = ({ empty }: { empty: boolean }): string =>
   empty ? " (its selector is empty, which selects every pod of its namespace)" : "";
 
-function budgetRemedy({ healthy, expected }: { healthy: number; expected: number }): string {
-  const room = "give it room (more replicas, or a budget that asks for less)";
-  return healthy < expected ? `repair the pods that are not healthy, or ${room}` : room;
+function pdbRemedy({ healthy, expected }: { healthy: number; expected: number }): string {
+  const advice = "give it room (more replicas, or a budget that asks for less)";
+  return healthy < expected ? `repair the pods that are not healthy, or ${advice}` : advice;
 }
 
 /** Describes the state of a host that is already cordoned or out of a pool, for example after an earlier run. */
-const leftByEarlierRun = (name: string, world: World, change: Change): string =>
+const describeCordonState = (name: string, world: World, change: Change): string =>
   isCordonedOrOutOfPool(name, world, change)
-    ? `. Until then ${name} stays as it is: ${nodeStandingInWords(nodeStanding(world, change, name))}`
+    ? `. Until then ${name} stays as it is: ${describeNodeStatus(nodeServiceStatus(world, change, name))}`
     : "";
 
 /** Without a running node service, static pods do not stop and evictions do not finish, so the run would fail halfway. */

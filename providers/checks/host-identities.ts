@@ -30,33 +30,33 @@ import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.t
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
 /** The risks to acknowledge when a host's machine or etcd member has changed. */
-export const changedRisk = { machine: "machine-changed", member: "member-changed" } as const;
-export type IdentityKind = keyof typeof changedRisk;
+export const identityChangeRisks = { machine: "machine-changed", member: "member-changed" } as const;
+export type IdentityKind = keyof typeof identityChangeRisks;
 
 /** Returns the acknowledgement without an id, which accepts any new identity of the host. */
-export const changedRiskOf = (what: IdentityKind, name: string): string => `${changedRisk[what]}:${name}`;
+export const identityRiskOf = (what: IdentityKind, name: string): string => `${identityChangeRisks[what]}:${name}`;
 
 /**
  * Checks whether a host's new identity is acknowledged. An acknowledgement without an id accepts one change, and the
  * next `up` uses it up. One that ends with an id prefix accepts only that id, and stays valid.
- * @param spent the risks that were already acknowledged at the last `up`
+ * @param usedUp the risks that were already acknowledged at the last `up`
  */
 export function isChangeAccepted(
   { settings }: Change,
-  { what, name, is }: { readonly what: IdentityKind; readonly name: string; readonly is: string | undefined },
-  spent: readonly string[],
+  { what, name, is: observed }: { readonly what: IdentityKind; readonly name: string; readonly is: string | undefined },
+  usedUp: readonly string[],
 ): boolean {
-  const risk = changedRiskOf(what, name);
-  if (settings.acknowledge.includes(risk) && !spent.includes(risk)) return true;
+  const risk = identityRiskOf(what, name);
+  if (settings.acknowledge.includes(risk) && !usedUp.includes(risk)) return true;
   return settings.acknowledge.some(
-    (entry) => entry.startsWith(`${risk}:`) && is?.startsWith(entry.slice(risk.length + 1)),
+    (entry) => entry.startsWith(`${risk}:`) && observed?.startsWith(entry.slice(risk.length + 1)),
   );
 }
 
 /** Returns the host's current machine id if the user has acknowledged that specific id. */
 export function confirmedMachine(name: string, { hosts }: World, { settings }: Change): string | undefined {
   const id = ifReachable(hosts[name])?.identity.machineId ?? "";
-  return acknowledgedMachines(name, settings).some((start) => id.startsWith(start)) ? id : undefined;
+  return acknowledgedMachines(name, settings).some((prefix) => id.startsWith(prefix)) ? id : undefined;
 }
 
 /** Load balancers of earlier runs that are no longer declared. */
@@ -128,28 +128,28 @@ export function identitiesToKeep(
 ): RememberedHosts {
   const current = currentIdentities(world, change);
   const { acknowledge } = change.settings;
-  const gone = undeclaredBalancerHosts(world, change, known).filter((name) =>
+  const forgotten = undeclaredBalancerHosts(world, change, known).filter((name) =>
     acknowledge.includes(forgottenBalancerRisk(name)),
   );
-  const names = Object.keys({ ...known, ...current }).filter((name) => !gone.includes(name));
+  const names = Object.keys({ ...known, ...current }).filter((name) => !forgotten.includes(name));
   const kept = names.map((name): [string, Identity] => {
     // A returning or rejoining host may still get a new member and Node, so their ids are stored afterwards.
     const isArriving = name in returningHosts(change) || rejoiningMasters(change).includes(name);
-    const is = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
-    const was = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
+    const observed = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
+    const stored = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
     const keptId = (what: IdentityKind) =>
-      was[what] === undefined || isChangeAccepted(change, { what, name, is: is[what] }, acknowledged)
-        ? (is[what] ?? was[what])
-        : was[what];
+      stored[what] === undefined || isChangeAccepted(change, { what, name, is: observed[what] }, acknowledged)
+        ? (observed[what] ?? stored[what])
+        : stored[what];
     const isRetired = leavesAs(name, change, "master");
-    const node = isRetired ? (was.node ?? is.node) : (is.node ?? was.node);
+    const node = isRetired ? (stored.node ?? observed.node) : (observed.node ?? stored.node);
     return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node })];
   });
   return Object.fromEntries(kept);
 }
 
 /** If a machine replacement was abandoned, uses the machine id that the Node reports, which may be the old or new one. */
-export function identityOfRetiring(name: string, ledger: Ledger, { cluster }: World): Identity {
+export function retiringIdentity(name: string, ledger: Ledger, { cluster }: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
   if (!isReturn(master) || !isUnfinished(master) || master.source !== "archive") return identity;
   const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
@@ -160,7 +160,7 @@ export function identityOfRetiring(name: string, ledger: Ledger, { cluster }: Wo
  * Returns the stored identities without the ids that the decided operations will change. A rejoining member gets a new
  * id, a returning master also gets a new Node, and an etcd host that is declared again may be another machine.
  */
-export const releaseIdentities = (
+export const clearReplacedIdentities = (
   before: Ledger,
   decided: Ledger,
   world: World,
@@ -168,7 +168,7 @@ export const releaseIdentities = (
 ): RememberedHosts =>
   mapValues(fieldOf(before, "identity"), (identity, name) => {
     const { master, etcd } = decided.hosts[name]?.operations ?? {};
-    if (master?.direction === "out") return identityOfRetiring(name, before, world);
+    if (master?.direction === "out") return retiringIdentity(name, before, world);
     if (isReturn(master) && master.state === "open" && master.followUp !== true)
       return validIdentity({ machine: master.source === "archive" ? master.machine : identity.machine });
     const wasOut = before.hosts[name]?.operations?.etcd?.direction === "out";

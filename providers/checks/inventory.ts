@@ -1,8 +1,8 @@
 /** Checks that the inventory can be parsed and lists the masters being adopted. Other findings are only notes. */
-import { editedInventory, leavesAsNode, varsOfLeaving } from "../actions/inventory/leaving.ts";
-import { hostPatterns, linesNaming } from "../cluster/host/patterns.ts";
-import { type InventoryFacts, inventoryPlace } from "../cluster/inventory/facts.ts";
-import { renameCommand, straysWithHosts } from "../cluster/inventory/ignored-files.ts";
+import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
+import { hostPatterns, findMatchingLines } from "../cluster/host/patterns.ts";
+import { type InventoryFacts, inventoryPathOf } from "../cluster/inventory/facts.ts";
+import { renameCommand, ignoredFilesWithHosts } from "../cluster/inventory/ignored-files.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/files.ts";
 import {
   allWithRole,
@@ -26,7 +26,7 @@ import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refus
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
   const place = isReachable(world.inventory)
-    ? inventoryPlace(world.inventory)
+    ? inventoryPathOf(world.inventory)
     : "the inventory that Ansible takes by default";
   const where = `${host ?? "this machine"}: ${path ?? place}`;
   if (!isReachable(world.inventory))
@@ -38,10 +38,10 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const { texts } = world.inventory;
   const identities = stayingMasters(change).map((name) => identityOf(name, change));
   let listed: readonly string[] = [];
-  const wrong = catchRefusals(() => {
+  const parseRefusals = catchRefusals(() => {
     listed = hostsInGroupOrder(texts.read(), "masters", identities);
-  }).map((why) => why.at(`the inventory is not understood (${where})`));
-  if (wrong.length > 0) return { refusals: wrong };
+  }).map((reason) => reason.at(`the inventory is not understood (${where})`));
+  if (parseRefusals.length > 0) return { refusals: parseRefusals };
   const unread = unreadVariableNotes(texts.beside);
   const missing = stayingMasters(change)
     .filter((name) => !listed.includes(name))
@@ -50,39 +50,39 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       const text = `${name} is declared and not in [masters] of the inventory (${where})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
       return new Refusal("master-not-listed", text, { about: name });
     });
-  const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
-  const ofAnsible = ansibleNotes(world).map(there);
+  const withHost = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
+  const ansibleResults = ansibleNotes(world).map(withHost);
   const hidden = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // If unread files may hide a host, the refusal or note about that host also lists them.
   const routine = [
-    ...unread.map(there),
-    ...(world.ansible !== undefined && "agrees" in world.ansible ? ofAnsible : []),
+    ...unread.map(withHost),
+    ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleResults : []),
   ];
   const notes = [
     ...[
-      ...notesBesideInventory(world.inventory, world, change),
+      ...inventoryFileNotes(world.inventory, world, change),
       ...repeatedVariableNotes(texts.read()),
       ...unread,
       ...hidden,
       ...(hasOperation(change, "rejoin", "return") ? change.planners.inventoryNotes(world, change) : []),
-    ].map(there),
-    ...ofAnsible,
+    ].map(withHost),
+    ...ansibleResults,
   ];
   // Do not retire a master in favor of a new master that the playbooks would not know.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
-  const told = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
-  return { refusals: missing.filter(isRefused), notes: [...told, ...notes], routine };
+  const missingNotes = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
+  return { refusals: missing.filter(isRefused), notes: [...missingNotes, ...notes], routine };
 };
 
 /** Yields notes about the inventory's files, scripts and variables that are relevant to the change. */
-function* notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
+function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unseen = [], through } = inventory;
-  const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => varsOfLeaving(inventory, change)) ?? []);
+  const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
   const isLeavingVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
-  if (through !== undefined) yield `the inventory is ${inventoryPlace(inventory)}, ${through}`;
-  yield* undefinedIfRefused(() => strayNotes(inventory)) ?? [];
+  if (through !== undefined) yield `the inventory is ${inventoryPathOf(inventory)}, ${through}`;
+  yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
   if (notRead.length > 0)
     yield `Ansible does not read these files of the inventory's folder: ${truncatedList(notRead, 10)}`;
   if (unseen.length > 0)
@@ -90,14 +90,14 @@ function* notesBesideInventory(inventory: InventoryFacts, world: World, change: 
   for (const path of inventory.scripts ?? [])
     yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
   if (!noHostLeaves(change)) yield* undefinedIfRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
-  yield* firstNotes(
+  yield* limitNotes(
     (change.settings.inventory.moveHostVars ? [] : varsPaths).map(
       (path) =>
         `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`,
     ),
     "files or folders of host_vars belong to hosts that leave, and stay",
   );
-  yield* firstNotes(
+  yield* limitNotes(
     named
       .filter(({ path }) => !isLeavingVars(path))
       .map(
@@ -109,17 +109,17 @@ function* notesBesideInventory(inventory: InventoryFacts, world: World, change: 
 }
 
 /** Further notes of the same kind are only counted. */
-const mostNotesOfKind = 10;
+const maxNotesOfKind = 10;
 
 /** `others` describes the omitted notes. At least two are omitted, so it must be in the plural. */
-const firstNotes = (notes: readonly string[], others: string): readonly string[] =>
-  notes.length <= mostNotesOfKind + 1
+const limitNotes = (notes: readonly string[], others: string): readonly string[] =>
+  notes.length <= maxNotesOfKind + 1
     ? notes
-    : [...notes.slice(0, mostNotesOfKind), `${notes.length - mostNotesOfKind} more ${others}`];
+    : [...notes.slice(0, maxNotesOfKind), `${notes.length - maxNotesOfKind} more ${others}`];
 
 /** Warns about backups and other stray files from which the next playbook would read retired hosts again. */
-function strayNotes(inventory: InventoryFacts): string[] {
-  const strays = straysWithHosts(inventory);
+function strayFileNotes(inventory: InventoryFacts): string[] {
+  const strays = ignoredFilesWithHosts(inventory);
   if (strays.length === 0) return [];
   const alone = [...new Set(strays.flatMap((file) => file.alone))];
   const paths = strays.map(({ path }) => path);
@@ -142,13 +142,13 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
     const { whole } = hostPatterns(name, addresses, hosts);
     return files.flatMap(({ path, text, mayName }) => {
       if (![name, ...addresses].some(mayName)) return [];
-      const lines = linesNaming(text, whole);
+      const lines = findMatchingLines(text, whole);
       if (lines.length === 0) return [];
       return `${path} still names ${name} afterwards, in line ${truncatedList(lines.map(String), 10)}: look whether that is still right`;
     });
   });
   return [
-    ...firstNotes(mentions, "times the inventory still names a host that leaves"),
+    ...limitNotes(mentions, "times the inventory still names a host that leaves"),
     ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`),
   ];
 }
@@ -161,18 +161,18 @@ function wordFilter(text: string): (word: string) => boolean {
 }
 
 /** A leaving host that is not found in the inventory may be hidden behind a template or in a file that was not read. */
-function hiddenHostNotes(all: Inventories, world: World, change: Change, before: HostAddresses): string[] {
+function hiddenHostNotes(inventories: Inventories, world: World, change: Change, before: HostAddresses): string[] {
   const hidden = [
     ...leavingMasters(change).filter((name) => name in before),
     ...leavingHostNames(change).filter((name) => leavesAsNode(name, change)),
-  ].filter((name) => namesInInventory(all, identityOf(name, change)).size === 0);
+  ].filter((name) => namesInInventory(inventories, identityOf(name, change)).size === 0);
   if (hidden.length === 0) return [];
-  const note = (names: readonly string[], why: string): string =>
-    `the inventory has ${truncatedList(names, 10)} by no name or address, and ${why}`;
-  const templated = templatedHosts(all.resolved);
+  const note = (names: readonly string[], reason: string): string =>
+    `the inventory has ${truncatedList(names, 10)} by no name or address, and ${reason}`;
+  const templated = templatedHosts(inventories.resolved);
   const template = `the ansible_host of ${truncatedList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
-  const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)];
-  if (reasons.length > 0) return reasons.map((why) => note(hidden, why));
+  const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(inventories.beside)];
+  if (reasons.length > 0) return reasons.map((reason) => note(hidden, reason));
   // The inventory is edited after the Node is deleted, so an earlier run may have removed a host that has no Node.
   const registered = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
   const nodes = hidden.filter((name) => leavesAsNode(name, change) && registered.has(name));

@@ -1,8 +1,14 @@
 /** Checks that each load balancer works, and keeps at least one server in service during the whole change. */
 import { withAdoptedServers } from "../actions/pools/adopted-servers.ts";
-import { dispensableSections } from "../actions/pools/emptied-pools.ts";
+import { emptiableSections } from "../actions/pools/emptied-pools.ts";
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
-import { apiThroughBalancer, backendOf, isMaintained, isRowOf, servedAlone } from "../cluster/haproxy/server-state.ts";
+import {
+  apiThroughBalancer,
+  backendOf,
+  isInMaintenance,
+  isRowOf,
+  sectionsServedOnlyBy,
+} from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
 import { withLeavingNodes } from "../engine/model/nodes.ts";
@@ -12,24 +18,24 @@ import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { type Bind, bindInWords, bindsFor, isBoundAt } from "../formats/haproxy/binds.ts";
-import { type FileEntry, apiLines } from "../formats/haproxy/edit.ts";
+import { type Bind, describeBind, bindsFor, isBoundAt } from "../formats/haproxy/binds.ts";
+import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
-import { brokenHosts } from "./broken-hosts.ts";
-import { judgeSharedBalancer } from "./shared-balancers.ts";
+import { findBrokenHosts } from "./broken-hosts.ts";
+import { checkSharedBalancer } from "./shared-balancers.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
-  const { api } = brokenHosts(world, change);
-  const judgements = Object.entries(world.balancers).map(([name, facts]) => {
-    if (isReachable(facts)) return judgeLoadBalancer(name, facts, change, api);
+  const { api } = findBrokenHosts(world, change);
+  const results = Object.entries(world.balancers).map(([name, facts]) => {
+    if (isReachable(facts)) return checkLoadBalancer(name, facts, change, api);
     const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
     return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
   });
-  const shared = Object.keys(world.balancers).map((name) => judgeSharedBalancer(name, world, change));
-  return mergeCheckResults([...judgements, ...shared, { notes: commandPoolNotes(change) }]);
+  const shared = Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change));
+  return mergeCheckResults([...results, ...shared, { notes: commandPoolNotes(change) }]);
 };
 
 /** A `command` load balancer must be given the APIs' real port. A wrong port would take all masters out of service. */
@@ -59,7 +65,7 @@ const commandPoolNotes = (change: Change): string[] =>
         );
 
 /** `broken` lists the masters whose API is not ready. Their DOWN servers are a side effect and are not reported. */
-function judgeLoadBalancer(
+function checkLoadBalancer(
   name: string,
   facts: BalancerFacts,
   change: Change,
@@ -68,8 +74,8 @@ function judgeLoadBalancer(
   const settings = change.settings.loadBalancers[name];
   if (settings?.kind !== "haproxy") return {};
   const { config, service } = settings;
-  const refusal = (code: RefusalCode, why: string) => ({
-    refusals: [new Refusal(code, `${name}: ${why}`, { about: name })],
+  const refusal = (code: RefusalCode, reason: string) => ({
+    refusals: [new Refusal(code, `${name}: ${reason}`, { about: name })],
   });
   if (!facts.active) return refusal("balancer-stopped", "the service is not running; start it first");
   if (!/(?:^|\/)haproxy$/.test(facts.program))
@@ -108,42 +114,46 @@ function judgeLoadBalancer(
     ({ port }) => port !== undefined,
   );
   if (!facts.listening || (!facts.through.ready && broken.size !== identities.length))
-    passing.push(new Refusal("api-not-through", silenceInWords(name, facts, binds, api), { about: name }));
+    passing.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, api), { about: name }));
   const notes = [
     ...standbyNotes(name, facts),
-    ...maintainedServerNotes(name, facts, entries),
+    ...runtimeDisabledNotes(name, facts, entries),
     ...reloadNotes(name, facts),
   ];
   return { refusals, passing, notes };
 }
 
 /** Describes why the API does not respond. It lists haproxy's bind addresses, unless they clearly match the probe. */
-function silenceInWords(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
+function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
   const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
   const isElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
-  const bound = isElsewhere || facts.api !== undefined ? `; it binds ${binds.map(bindInWords).join(", ")}` : "";
-  const silence = `${name}: the API does not answer through it at ${api} (${answer}${bound})`;
+  const bound = isElsewhere || facts.api !== undefined ? `; it binds ${binds.map(describeBind).join(", ")}` : "";
+  const summary = `${name}: the API does not answer through it at ${api} (${answer}${bound})`;
   if (facts.standbyFor !== undefined)
-    return `${silence}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
-  const nameIt = `name where it does in openshift-masters:loadBalancers.${name}.api`;
+    return `${summary}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
+  const settingAdvice = `name where it does in openshift-masters:loadBalancers.${name}.api`;
   return isElsewhere && facts.listening
-    ? `${silence}: ${nameIt}, or repair it if it answers nowhere`
-    : `${silence}: repair it first, or ${nameIt}`;
+    ? `${summary}: ${settingAdvice}, or repair it if it answers nowhere`
+    : `${summary}: repair it first, or ${settingAdvice}`;
 }
 
 function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): string[] {
   if (standbyFor === undefined) return [];
-  const proof =
+  const verification =
     stats === undefined
       ? "without a stats socket that answers, it is only proved to run and listen"
       : "it is proved by its statistics";
-  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${proof}`];
+  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${verification}`];
 }
 
 /** A reload puts servers that were disabled at runtime back into service, unless the file also marks them `disabled`. */
-const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entries: readonly FileEntry[]): string[] =>
+const runtimeDisabledNotes = (
+  name: string,
+  { stats = [] }: BalancerFacts,
+  entries: readonly ServerFileEntry[],
+): string[] =>
   entries
-    .filter((entry) => !entry.disabled && isMaintained(stats, entry))
+    .filter((entry) => !entry.disabled && isInMaintenance(stats, entry))
     .map(
       (entry) =>
         `${name}: ${entry.server} of ${entry.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${entry.file} if it is to stay out`,
@@ -152,16 +162,16 @@ const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entr
 /** Warns if a reload cannot be verified through haproxy's statistics, or may drop connections. */
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   // Workers keep the sockets without `expose-fd listeners` in haproxy 2.6 (measured). Older versions are unconfirmed.
-  const says = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
-  const works = facts.workers || says(/^\s*master-worker\b/m);
-  const byWorkers = works && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
-  const handsOver = byWorkers || says(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
+  const hasLine = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
+  const hasWorkers = facts.workers || hasLine(/^\s*master-worker\b/m);
+  const workersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
+  const keepsSockets = workersKeepSockets || hasLine(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
   if (facts.stats === undefined && facts.standbyFor === undefined)
     yield `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`;
   if (/^1\.[0-7]\b/.test(facts.version))
     yield `${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`;
-  else if (!handsOver)
-    yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${works ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
+  else if (!keepsSockets)
+    yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${hasWorkers ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
 }
 
 /** A pool that only one remaining master would serve. The pool is down while that master's API restarts. */
@@ -186,7 +196,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
     const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
     return stayingMasters(change).flatMap((name) => {
       const node = identityAtBalancer(facts, name, change);
-      const sections = undefinedIfRefused(() => servedAlone(facts.config, node, leaving)) ?? [];
+      const sections = undefinedIfRefused(() => sectionsServedOnlyBy(facts.config, node, leaving)) ?? [];
       return sections.map((section) => ({ balancer, name, section, risk: loneServerRisk(backendOf(section)) }));
     });
   });
@@ -204,7 +214,7 @@ export const dispensablePools = (world: World, change: Change): DispensablePool[
     const settings = change.settings.loadBalancers[balancer];
     if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
     const sections = undefinedIfRefused(() =>
-      dispensableSections(facts.config, facts, settings, withLeavingNodes(change)),
+      emptiableSections(facts.config, facts, settings, withLeavingNodes(change)),
     );
     return (sections ?? []).map((section) => ({ balancer, section, risk: loneServerRisk(backendOf(section)) }));
   });
@@ -243,11 +253,11 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
 };
 
 /** Reports all pools at once. A planner stops at the first pool, so its `acknowledge` line would miss the others. */
-export function judgeDispensablePools(pools: readonly DispensablePool[], change: Change): PreflightResult {
+export function checkDispensablePools(pools: readonly DispensablePool[], change: Change): PreflightResult {
   return mergeCheckResults(
-    [...groupBy(pools, ({ section }) => section)].map(([section, some]) => {
-      const [{ risk }] = some;
-      const place = `${some.map(({ balancer }) => balancer).join(", ")}: ${escapeControls(section)}`;
+    [...groupBy(pools, ({ section }) => section)].map(([section, group]) => {
+      const [{ risk }] = group;
+      const place = `${group.map(({ balancer }) => balancer).join(", ")}: ${escapeControls(section)}`;
       if (change.settings.acknowledge.includes(risk))
         return { notes: [`${place} is left without a server, as acknowledged`] };
       const text = `${place} has only hosts that leave, and would have no server that takes traffic: add another server there first, or acknowledge \`${risk}\` if nobody needs it any more`;

@@ -26,9 +26,9 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
-      const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
+      const reason = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
       if (!leavesAs(name, change, "master"))
-        return `${name} is gone (${why}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
+        return `${name} is gone (${reason}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
       const skipped = [
         "its backup",
         "its drain",
@@ -37,25 +37,25 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
-      return `${name} is gone (${why}), as acknowledged, so this is skipped: ${skipped.join(", ")}. ${whenItReturns}`;
+      return `${name} is gone (${reason}), as acknowledged, so this is skipped: ${skipped.join(", ")}. ${restartWarning}`;
     }),
 });
 
-const whenItReturns =
+const restartWarning =
   "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers " +
   "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
   `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
 
 function skippedHandOver(world: World, change: Change, name: string): string {
-  const taken = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((authority) => {
-    const { handOvers } = findCaHolders(world, change, authority);
+  const fromArchives = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
+    const { handOvers } = findCaHolders(world, change, ca);
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
     return archives
       .slice(0, 1)
-      .map((copy) => ({ what: caDetails[authority].what, from: `${copy.archive} of ${copy.takenAt}` }));
+      .map((copy) => ({ what: caDetails[ca].what, from: `${copy.archive} of ${copy.takenAt}` }));
   });
-  if (taken.length === 0) return "handing over what it holds of the certificate authorities";
-  return `handing over the certificate authorities it holds (${taken.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
+  if (fromArchives.length === 0) return "handing over what it holds of the certificate authorities";
+  return `handing over the certificate authorities it holds (${fromArchives.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
 }
 
 /** Reports which master holds the controllers' lease. If it leaves, another must take the lease before the next step. */
@@ -63,22 +63,24 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   if (leavingMasters(change).length === 0) return {};
   const { cluster } = world;
   const leases = isReachable(cluster) ? cluster.controllers : {};
-  const held = leaseHolders(leases);
-  if (held.length === 0) {
-    const why = isReachable(cluster) ? "no object of the cluster names a holder" : escapeControls(cluster.unreachable);
+  const holders = leaseHolders(leases);
+  if (holders.length === 0) {
+    const reason = isReachable(cluster)
+      ? "no object of the cluster names a holder"
+      : escapeControls(cluster.unreachable);
     return {
       notes: [
-        `who holds the controllers' lease cannot be told (${why}): once the controllers of a leaving master are off, another must be seen to hold it all the same, or nothing more is done`,
+        `who holds the controllers' lease cannot be told (${reason}): once the controllers of a leaving master are off, another must be seen to hold it all the same, or nothing more is done`,
       ],
     };
   }
-  const goes = leavingMasters(change).find((name) => describeRemainingLeader(leases, name) !== undefined);
+  const leavingHolder = leavingMasters(change).find((name) => describeRemainingLeader(leases, name) !== undefined);
   const note =
-    goes === undefined
-      ? `the controllers' lease is held by ${held.join(" and ")}, which ${held.length === 1 ? "stays" : "stay"}`
-      : isReachable(world.hosts[goes])
-        ? `the controllers' lease is held by ${goes}, which leaves: once its controllers are off, another master must hold it before the next step`
-        : `the controllers' lease is held by ${goes}, which leaves and cannot be asked: another takes it when it has run out`;
+    leavingHolder === undefined
+      ? `the controllers' lease is held by ${holders.join(" and ")}, which ${holders.length === 1 ? "stays" : "stay"}`
+      : isReachable(world.hosts[leavingHolder])
+        ? `the controllers' lease is held by ${leavingHolder}, which leaves: once its controllers are off, another master must hold it before the next step`
+        : `the controllers' lease is held by ${leavingHolder}, which leaves and cannot be asked: another takes it when it has run out`;
   return { notes: [note], routine: [note] };
 };
 

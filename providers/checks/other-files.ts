@@ -10,12 +10,12 @@ import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { unmarkedNotes } from "../formats/shell-assignments.ts";
+import { findUnmarkedComments } from "../formats/shell-assignments.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { acceptingLoneServers } from "./load-balancers.ts";
 
-export const checkNodes: PreflightCheck = (world) => ({
+export const checkUnreachableNodes: PreflightCheck = (world) => ({
   notes: Object.entries(world.nodes).flatMap(([name, facts]) =>
     isReachable(facts)
       ? []
@@ -28,8 +28,8 @@ export const checkNodes: PreflightCheck = (world) => ({
 /** The flannel configuration is only edited on declared hosts, so undeclared Nodes are reported. */
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const steps = undefinedIfRefused(() => change.planners.flannel(world, change)) ?? [];
-  const gone = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
-  if (gone.length === 0 || !isReachable(world.cluster)) return {};
+  const removed = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
+  if (removed.length === 0 || !isReachable(world.cluster)) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
   const known = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
   const others = world.cluster.nodes
@@ -42,18 +42,19 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const nodes = `${pluralize(others.length, "Node")} that nobody declares (${truncatedList(others, 3)})`;
   return {
     left: [
-      `flannel keeps the endpoint of ${formatHosts(gone, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
+      `flannel keeps the endpoint of ${formatHosts(removed, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
     ],
   };
 };
 
 /** Reports comments in etcd.conf that lack a `#`, if a shell reads the file. The text may be secret, so it is not shown. */
-export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
+export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
   const places = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const facts = ifReachable(hosts[host]);
-    const notes = facts && etcdConfReader(facts) === "shell" ? unmarkedNotes(facts.files.etcdConf?.text ?? "") : [];
-    return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, some]) => {
-      const lines = some.map(({ line }) => String(line));
+    const notes =
+      facts && etcdConfReader(facts) === "shell" ? findUnmarkedComments(facts.files.etcdConf?.text ?? "") : [];
+    return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, group]) => {
+      const lines = group.map(({ line }) => String(line));
       const effect = isHarmless ? "a shell tries it as a command and goes on" : "etcd's next start may fail on it";
       const text = `${masterPaths.etcdConf} line ${truncatedList(lines, 5)} is neither a setting nor a comment, and ${effect}; if it is a note, put a # before it`;
       return { host, text };
@@ -61,7 +62,7 @@ export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
   });
   return {
     notes: [...groupBy(places, ({ text }) => text)].map(
-      ([text, some]) => `${some.map(({ host }) => host).join(", ")}: ${text}`,
+      ([text, group]) => `${group.map(({ host }) => host).join(", ")}: ${text}`,
     ),
   };
 };

@@ -8,13 +8,13 @@ import { isLeavingNode } from "../engine/model/nodes.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { hostApiPort, isAddressOf } from "../formats/addresses.ts";
 import { ifReachable } from "../formats/facts.ts";
-import { allBinds, bindInWords } from "../formats/haproxy/binds.ts";
+import { allBinds, describeBind } from "../formats/haproxy/binds.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../formats/settings.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-export function judgeSharedBalancer(name: string, world: World, change: Change): Partial<PreflightResult> {
+export function checkSharedBalancer(name: string, world: World, change: Change): Partial<PreflightResult> {
   const [entry, facts] = [change.settings.loadBalancers[name], ifReachable(world.balancers[name])];
   if (entry?.kind !== "haproxy" || facts === undefined) return {};
   const isMaster = name in allWithRole(change, "master") || name in returningMasters(change);
@@ -29,7 +29,7 @@ export function judgeSharedBalancer(name: string, world: World, change: Change):
   ];
   return {
     refusals: problems.map(
-      (text, at) => new Refusal("balancer-on-host", `${name}: ${text}`, { about: `${name} ${at}` }),
+      (text, index) => new Refusal("balancer-on-host", `${name}: ${text}`, { about: `${name} ${index}` }),
     ),
   };
 }
@@ -40,7 +40,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
   const port = hostApiPort(identity);
   const bind = undefinedIfRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
   if (bind !== undefined)
-    return [`haproxy binds ${bindInWords(bind)}, and this master's API uses the same port: give haproxy another port`];
+    return [`haproxy binds ${describeBind(bind)}, and this master's API uses the same port: give haproxy another port`];
   const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));
   return isOwnApi
     ? [`${api} is this master's own API, not haproxy: correct or delete openshift-masters:loadBalancers.${name}.api`]

@@ -41,7 +41,7 @@ type Conflict = readonly [
   kinds: readonly Kind[],
   otherKinds: readonly Kind[],
   code: RefusalCode,
-  unless?: (arrival: Participant, situation: DecisionInput) => boolean,
+  unless?: (arrival: Participant, input: DecisionInput) => boolean,
 ];
 
 /** The combinations of operations that need separate runs. All others may run together. */
@@ -56,7 +56,7 @@ const conflicts: readonly Conflict[] = [
 ];
 
 /** Some commands include the name of every leaving node, and a command line is limited to 128 KiB. */
-const mostLeavingNodes = 100;
+const maxLeavingNodes = 100;
 
 interface Participant extends ListedOperation {
   readonly kind: Kind;
@@ -71,11 +71,11 @@ export interface SharedRun {
 }
 
 /** `presentNodes` lists the leaving nodes whose Node objects still exist. The others are only removed from files. */
-export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes: readonly string[]): SharedRun {
+export function combineOperations(decided: Ledger, input: DecisionInput, presentNodes: readonly string[]): SharedRun {
   const present = new Set(presentNodes);
   const all = listOperations(decided)
     .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || present.has(name)))
-    .map((listed) => asParticipant(listed, situation));
+    .map((listed) => asParticipant(listed, input));
   const hasKind = (...kinds: readonly Kind[]): boolean => all.some(({ kind }) => kinds.includes(kind));
   const hasOthers = all.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
   const hasReturn = all.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
@@ -84,22 +84,22 @@ export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes
   for (const { name, kind, operation } of all) {
     const followsReturn = hasReturn && operation.followUp === true;
     if (kind !== "completion" || !(hasOthers || followsReturn)) continue;
-    const isDue = !isReturn(operation) || isMissingFromLists(name, situation) || isDisabledInPools(name, situation);
+    const isDue = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
     // The master already works, so adding it to the lists can wait for more urgent operations.
     const waits = hasKind("replacement") || followsReturn;
-    if (!isDue) updates.set(operation.id, settleOperation(operation, situation));
+    if (!isDue) updates.set(operation.id, settleOperation(operation, input));
     else if (waits) updates.set(operation.id, { state: "waiting" });
     else if (isReturn(operation) && !hasKind(...returns)) updates.set(operation.id, { listsOnly: true });
     if (isDue && waits) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
   }
-  for (const { name } of all.filter((participant) => staysListedAsMember(participant, situation)))
+  for (const { name } of all.filter((participant) => staysListedAsMember(participant, input)))
     left.push(`run \`pulumi up\` again afterwards: it removes ${name} from the lists of etcd members`);
   const sharing = all.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
   return {
     ledger: updateOperations(decided, ({ operation }) => updates.get(operation.id)),
     refusals: [
-      ...refuseConflict(sharing, situation),
-      ...refuseTwiceOnOneHost(sharing, situation),
+      ...refuseConflict(sharing, input),
+      ...refuseTwiceOnOneHost(sharing, input),
       ...refuseManyNodes(present.size),
     ],
     left,
@@ -107,24 +107,24 @@ export function shareRun(decided: Ledger, situation: DecisionInput, presentNodes
 }
 
 /** Checks whether a master returns without an etcd member while the APIs still list it as one. */
-const staysListedAsMember = ({ name, operation }: Participant, situation: DecisionInput): boolean =>
-  isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, situation);
+const staysListedAsMember = ({ name, operation }: Participant, input: DecisionInput): boolean =>
+  isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, input);
 
-function isListedReplacement({ name, kind }: Participant, situation: DecisionInput): boolean {
-  return kind === "replacement" && isListedAsMember(name, situation);
+function isListedReplacement({ name, kind }: Participant, input: DecisionInput): boolean {
+  return kind === "replacement" && isListedAsMember(name, input);
 }
 
 const isListedAsMember = (name: string, { world, change }: DecisionInput): boolean =>
   stayingMasters(change).some((master) => listsEtcdHost(world.hosts[master], identityOf(name, change)));
 
-function asParticipant(listed: ListedOperation, situation: DecisionInput): Participant {
+function asParticipant(listed: ListedOperation, input: DecisionInput): Participant {
   const { name, role, operation } = listed;
-  const kind = kindOf(listed, situation);
-  const before = situation.ledger.hosts[name]?.operations?.[role];
+  const kind = kindOf(listed, input);
+  const before = input.ledger.hosts[name]?.operations?.[role];
   const interrupts = before?.state === "open" || before?.id === operation.id;
   // In a first run, any retirement was begun with another state, so it is not new.
-  const isNew = !interrupts && !situation.isFirstRun && operation.listsOnly !== true;
-  const facts = situation.world.hosts[name];
+  const isNew = !interrupts && !input.isFirstRun && operation.listsOnly !== true;
+  const facts = input.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isEmptyMachine(facts));
   return { ...listed, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
 }
@@ -151,34 +151,36 @@ const titles: Readonly<Record<Kind, string>> = {
   completion: "the adoption",
 };
 
-const namesOf = (some: readonly Participant[]): string =>
+const namesOf = (items: readonly Participant[]): string =>
   truncatedList(
-    some.map(({ name }) => name),
+    items.map(({ name }) => name),
     3,
   );
 
-const describe = (some: readonly Participant[]): string =>
-  [...groupBy(some, ({ kind }) => titles[kind])].map(([title, same]) => `${title} of ${namesOf(same)}`).join(" and ");
+const describe = (items: readonly Participant[]): string =>
+  [...groupBy(items, ({ kind }) => titles[kind])]
+    .map(([title, group]) => `${title} of ${namesOf(group)}`)
+    .join(" and ");
 
 /** Only the first conflict is reported, because resolving it may resolve the others too. */
-function refuseConflict(all: readonly Participant[], situation: DecisionInput): Refusal[] {
+function refuseConflict(all: readonly Participant[], input: DecisionInput): Refusal[] {
   for (const [kinds, otherKinds, code, unless] of conflicts) {
-    const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, situation) !== true);
+    const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, input) !== true);
     const others = all.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
     if (arrivals.length === 0 || others.length === 0) continue;
     const first = arrivals.filter((each) => !others.includes(each));
-    const text = `${describe(first)} cannot share a run with ${describe(others)}. ${wayOut(arrivals, others, situation)}`;
+    const text = `${describe(first)} cannot share a run with ${describe(others)}. ${conflictAdvice(arrivals, others, input)}`;
     return [new Refusal(code, text)];
   }
   return [];
 }
 
-function wayOut(
+function conflictAdvice(
   arrivals: readonly Participant[],
   others: readonly Participant[],
   { isFirstRun, change }: DecisionInput,
 ): string {
-  const postponed = [others, arrivals].find((some) => some.every(({ isNew }) => isNew));
+  const postponed = [others, arrivals].find((items) => items.every(({ isNew }) => isNew));
   if (postponed !== undefined)
     return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
   const lost = arrivals.filter(({ kind }) => kind === "replacement");
@@ -206,6 +208,6 @@ function refuseTwiceOnOneHost(all: readonly Participant[], { change }: DecisionI
 }
 
 export function refuseManyNodes(count: number): Refusal[] {
-  const text = `${count} nodes would leave, and one change takes ${mostLeavingNodes} at most: put the lines of the others back for a later one`;
-  return count > mostLeavingNodes ? [new Refusal("nodes-too-many", text)] : [];
+  const text = `${count} nodes would leave, and one change takes ${maxLeavingNodes} at most: put the lines of the others back for a later one`;
+  return count > maxLeavingNodes ? [new Refusal("nodes-too-many", text)] : [];
 }

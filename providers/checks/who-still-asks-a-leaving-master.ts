@@ -1,5 +1,5 @@
 /** Reports references to the leaving hosts, and refuses those that a kubelet, the controllers or `oc` depend on. */
-import type { Asker, Finding } from "../cluster/leftovers/finding.ts";
+import type { ApiClientKind, Finding } from "../cluster/leftovers/finding.ts";
 import { leavingHostNames } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
@@ -9,11 +9,11 @@ import { isReachable } from "../formats/facts.ts";
 import { truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { isLeftToPeople, leftoverFindings } from "./leftovers/findings.ts";
-import { findingsInWords, unsearchedPlaces } from "./leftovers/format.ts";
+import { needsManualFix, leftoverFindings } from "./leftovers/findings.ts";
+import { describeFindings, unsearchedPlaces } from "./leftovers/format.ts";
 
 /** Listed in the order in which to fix them. Each would stop the run halfway, or make a Node NotReady. */
-const harmByAsker: Readonly<Record<Asker, { readonly code: RefusalCode; readonly what: string }>> = {
+const refusalByClient: Readonly<Record<ApiClientKind, { readonly code: RefusalCode; readonly what: string }>> = {
   oc: {
     code: "oc-asks-leaving",
     what: "`oc` of a master that stays asks a master that leaves, and this program would lose the cluster half-way",
@@ -25,26 +25,26 @@ const harmByAsker: Readonly<Record<Asker, { readonly code: RefusalCode; readonly
   kubelet: { code: "kubelet-asks-leaving", what: "a kubelet that stays asks a master that leaves" },
 };
 
-const refuseAskers = (all: readonly Finding[]): Refusal[] =>
-  Object.entries(harmByAsker).flatMap(([asker, { code, what }]) =>
-    findingsInWords(
-      all.filter(({ asks }) => asks === asker),
-      (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""),
+const refuseClients = (all: readonly Finding[]): Refusal[] =>
+  Object.entries(refusalByClient).flatMap(([client, { code, what }]) =>
+    describeFindings(
+      all.filter(({ asks }) => asks === client),
+      (outcome) => (needsManualFix(outcome) ? outcome.left : ""),
     ).map((places) => new Refusal(code, `${what}: ${places}`, { about: places })),
   );
 
 /** Refuses if the cluster cannot be queried because `oc` points to a leaving master. Other refusals are side effects. */
-export function refuseAskingInVain(world: World, change: Change): Refusal[] {
+export function refuseOcOnLeavingMaster(world: World, change: Change): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
   const all = leftoverFindings(world, change);
-  return all.some(({ asks }) => asks === "oc") ? refuseAskers(all) : [];
+  return all.some(({ asks }) => asks === "oc") ? refuseClients(all) : [];
 }
 
 /** A stale reference must not block a retirement, but a client that uses only the leaving master would lose the API. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || noHostLeaves(change)) return {};
   const all = leftoverFindings(world, change);
-  const missed = unsearchedPlaces(world);
+  const unsearched = unsearchedPlaces(world);
   const removals = leavingHostNames(change).flatMap((leaving) =>
     describeRemovals(
       leaving,
@@ -53,33 +53,33 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   );
   const routine = [...removals, ...describeRemaining(all)];
   return {
-    refusals: refuseAskers(all),
+    refusals: refuseClients(all),
     notes: [
       ...routine,
-      ...(missed.length === 0 ? [] : [`not looked at for who names the leaving hosts: ${missed.join("; ")}`]),
+      ...(unsearched.length === 0 ? [] : [`not looked at for who names the leaving hosts: ${unsearched.join("; ")}`]),
     ],
     routine,
-    left: placesLeft(all),
+    left: describeManualFixes(all),
   };
 };
 
 /** Lists the references to remove manually, such as `/etc/hosts names master-3 on 6 hosts (line 8)`. */
-function placesLeft(all: readonly Finding[]): string[] {
-  const left = all.filter(({ outcome, isHarmless }) => isLeftToPeople(outcome) && !isHarmless);
-  return [...groupBy(left, ({ what }) => what)].map(([what, some]) => {
-    const hosts = [...new Set(some.map(({ on }) => on))];
-    const lines = [...new Set(some.flatMap((finding) => finding.lines))].map(String);
+function describeManualFixes(all: readonly Finding[]): string[] {
+  const left = all.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
+  return [...groupBy(left, ({ what }) => what)].map(([what, group]) => {
+    const hosts = [...new Set(group.map(({ on }) => on))];
+    const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
     const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
-    const who = [...new Set(some.map(({ leaving }) => leaving))];
-    return `${what} names ${truncatedList(who, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}`;
+    const subject = [...new Set(group.map(({ leaving }) => leaving))];
+    return `${what} names ${truncatedList(subject, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}`;
   });
 }
 
-function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
-  const types = [...new Set(some.flatMap(({ outcome }) => (isLeftToPeople(outcome) ? [] : [outcome.fixedBy])))];
+function describeRemovals(leaving: string, group: readonly Finding[]): string[] {
+  const types = [...new Set(group.flatMap(({ outcome }) => (needsManualFix(outcome) ? [] : [outcome.fixedBy])))];
   const fixed = types.map((type) => {
-    const mended = some.filter(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === type);
-    const places = [...groupBy(mended, ({ what }) => what)].map(([what, findings]) => {
+    const removed = group.filter(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === type);
+    const places = [...groupBy(removed, ({ what }) => what)].map(([what, findings]) => {
       const on = [...new Set(findings.map((finding) => finding.on))];
       return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
     });
@@ -90,10 +90,10 @@ function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
 
 /** Returns one sentence for each place, even if it refers to several leaving hosts. */
 function describeRemaining(all: readonly Finding[]): string[] {
-  const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
+  const left = all.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(left.map(({ leaving }) => leaving))];
-  const who = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
-  return findingsInWords(left, (outcome) => (isLeftToPeople(outcome) ? outcome.left : "")).map(
-    (place) => `${who} named in a place that is left to you: ${place}`,
+  const subject = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
+  return describeFindings(left, (outcome) => (needsManualFix(outcome) ? outcome.left : "")).map(
+    (place) => `${subject} named in a place that is left to you: ${place}`,
   );
 }

@@ -8,13 +8,13 @@ import { cleanupOnExit } from "../formats/text/shell-cleanup.ts";
 import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "./host/framed-output.ts";
 
-export const restartAloneCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
+export const flannelRestartCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
 
 /** Allows 30 seconds to stop, 60 to start, 30 to abort a hanging start, and some time for systemd itself. */
-export const restartAloneSeconds = 150;
+export const flannelRestartSeconds = 150;
 
 /** Restarts flanneld, and prints the state of flanneld and its dependent units before and after the restart. */
-export const restartAloneScript = (units: readonly string[]): string =>
+export const flannelRestartScript = (units: readonly string[]): string =>
   withFramedOutput(`drop=/run/systemd/system/flanneld.service.d
 once() { mkdir -p $drop && printf '[Service]\\nRestart=no\\nTimeoutStartSec=60\\nTimeoutStopSec=15\\n' >$drop/zz-once.conf && systemctl daemon-reload; }
 as_before() { rm -f $drop/zz-once.conf; rmdir $drop 2>/dev/null; systemctl daemon-reload; }
@@ -25,7 +25,7 @@ part before units
 part subnet:before subnet
 part once once
 case $(systemctl show -p Restart flanneld.service) in
-  Restart=no) checked restart ${restartAloneCommand} ;;
+  Restart=no) checked restart ${flannelRestartCommand} ;;
 esac
 part after units
 part subnet:after subnet`);
@@ -38,26 +38,26 @@ export interface RestartVerdict {
   readonly harm?: string;
 }
 
-/** Evaluates the output of `restartAloneScript`. */
-export function judgeRestart(stdout: string, units: readonly string[]): RestartVerdict {
+/** Evaluates the output of `flannelRestartScript`. */
+export function evaluateFlannelRestart(stdout: string, units: readonly string[]): RestartVerdict {
   const parts = parseFramedOutput(stdout);
   const text = (name: string) => partUtf8(parts.get(name));
-  const [before, after] = [unitStates(text("before")), unitStates(text("after"))];
-  const untold = units.filter((unit) => !before.has(unit) || !after.has(unit));
-  if (untold.length > 0)
+  const [before, after] = [parseUnitStates(text("before")), parseUnitStates(text("after"))];
+  const unreported = units.filter((unit) => !before.has(unit) || !after.has(unit));
+  if (unreported.length > 0)
     return {
-      harm: `flanneld was restarted alone, and the host does not tell whether ${untold.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `flanneld was restarted alone, and the host does not tell whether ${unreported.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
     };
   const hasChanged = (unit: string) => !hasSameProperties(before.get(unit), after.get(unit));
-  const hit = units.filter(hasChanged);
-  if (hit.length > 0)
+  const disrupted = units.filter(hasChanged);
+  if (disrupted.length > 0)
     return {
-      harm: `${hit.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${hit.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `${disrupted.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${disrupted.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
     };
-  const [had, has] = [text("subnet:before").trim(), text("subnet:after").trim()];
-  if (had !== "" && has !== "" && had !== has)
+  const [oldSubnet, newSubnet] = [text("subnet:before").trim(), text("subnet:after").trim()];
+  if (oldSubnet !== "" && newSubnet !== "" && oldSubnet !== newSubnet)
     return {
-      harm: `flannel gave the host another subnet, ${escapeControls(has)} for ${escapeControls(had)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `flannel gave the host another subnet, ${escapeControls(newSubnet)} for ${escapeControls(oldSubnet)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
     };
   const restart = parts.get("restart");
   const tailOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
@@ -71,9 +71,9 @@ export function judgeRestart(stdout: string, units: readonly string[]): RestartV
 }
 
 /** Parses the output of `systemctl show` for several units, which are separated by empty lines. */
-const unitStates = (shown: string): ReadonlyMap<string, UnitProperties> =>
+const parseUnitStates = (output: string): ReadonlyMap<string, UnitProperties> =>
   new Map(
-    shown.split(/\n{2,}/).flatMap((block) => {
+    output.split(/\n{2,}/).flatMap((block) => {
       const properties = parseUnitProperties(block.trim());
       const id = properties.get("Id");
       return id === undefined ? [] : [[id, properties] as const];

@@ -56,15 +56,15 @@ const addressAsNumber = (address: string): number | undefined =>
     ? address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0)
     : undefined;
 
-export const usualApiPort = 8443;
-export const hostApiPort = ({ apiPort = usualApiPort }: Pick<HostIdentity, "apiPort">): number => apiPort;
+export const defaultApiPort = 8443;
+export const hostApiPort = ({ apiPort = defaultApiPort }: Pick<HostIdentity, "apiPort">): number => apiPort;
 
 /** Strips the scheme and port: `https://192.168.55.8:2380` and `192.168.55.8:8443` both give `192.168.55.8`. */
-export const addressOfInput = (value: string): string =>
+export const stripSchemeAndPort = (value: string): string =>
   /^(?:https?:\/\/)?(?:\[([^\]]+)\]|([^:[\]]+|[0-9a-f:]+))(?::\d+)?$/i.exec(value)?.slice(1).find(Boolean) ?? value;
 
 /** Checks whether two host names may refer to the same host. Either name may lack the domain. */
-export function mayBeSameHost(called: string, name: string): boolean {
-  const [first, second] = [called.toLowerCase(), name.toLowerCase()];
+export function mayBeSameHost(reportedName: string, name: string): boolean {
+  const [first, second] = [reportedName.toLowerCase(), name.toLowerCase()];
   return first !== "" && (first === second || second.startsWith(`${first}.`) || first.startsWith(`${second}.`));
 }

@@ -20,11 +20,11 @@ export interface ArchiveEntry {
 export function withoutSelfLinks<
   T extends Pick<ArchiveEntry, "type" | "path"> & { readonly target?: string | undefined },
 >(entries: readonly T[]): T[] {
-  const met = new Set<string>();
+  const seenPaths = new Set<string>();
   return entries.filter(({ type, path, target }) => {
-    const isEcho = type === "link" && target === path && met.has(path);
-    met.add(path);
-    return !isEcho;
+    const isSelfLink = type === "link" && target === path && seenPaths.has(path);
+    seenPaths.add(path);
+    return !isSelfLink;
   });
 }
 

@@ -12,10 +12,10 @@ export interface BackupRun {
 }
 
 export type BackupKind = "master" | "etcd-config" | "etcd-snapshot" | "etcd-v2";
-export type BackupEnding = "tar.gz" | "tar" | "db";
+export type BackupExtension = "tar.gz" | "tar" | "db";
 
 /** The paths of one backup on the host. `folder` has mode 0700, but a shared /backup above it may allow more. */
-export interface BackupPlace {
+export interface BackupLocation {
   readonly folder: string;
   readonly file: string;
   readonly path: string;
@@ -31,15 +31,20 @@ export interface BackupPlace {
 const prefixOf = (kind: BackupKind): string => (kind === "master" ? "" : `${kind}-`);
 
 /** @throws Refusal if a part of the path could escape the folder, or is special to a shell or a terminal */
-export function backupPlace(kind: BackupKind, hostName: string, run: BackupRun, ending = endingOf(kind)): BackupPlace {
-  mustMatch("host name", hostName, /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/);
-  mustMatch("run id", run.run, /^[a-z0-9][a-z0-9-]{0,99}$/);
-  mustMatch("date", run.date, /^\d{8}$/);
-  mustMatch("backup directory", run.directory, /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/);
+export function backupLocation(
+  kind: BackupKind,
+  hostName: string,
+  run: BackupRun,
+  extension = defaultExtension(kind),
+): BackupLocation {
+  requireMatch("host name", hostName, /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/);
+  requireMatch("run id", run.run, /^[a-z0-9][a-z0-9-]{0,99}$/);
+  requireMatch("date", run.date, /^\d{8}$/);
+  requireMatch("backup directory", run.directory, /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/);
   const folder = `${run.directory.replace(/\/$/, "")}/${hostName}`;
   const stamp = `${run.date}-${run.run}`;
   const stem = `${prefixOf(kind)}${hostName}-${stamp}`;
-  const file = `${stem}.${ending}`;
+  const file = `${stem}.${extension}`;
   return {
     folder,
     file,
@@ -50,18 +55,18 @@ export function backupPlace(kind: BackupKind, hostName: string, run: BackupRun, 
   };
 }
 
-const endingOf = (kind: BackupKind): BackupEnding => (kind === "etcd-snapshot" ? "db" : "tar.gz");
+const defaultExtension = (kind: BackupKind): BackupExtension => (kind === "etcd-snapshot" ? "db" : "tar.gz");
 
 /**
  * Returns a regular expression for the names of this program's finished backups of one kind and host. Files with other
  * names were not written by this program, and are never counted or removed.
  */
-export function namePattern(kind: BackupKind, hostName: string): string {
-  const ending = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";
-  return `${prefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${ending}`;
+export function backupNamePattern(kind: BackupKind, hostName: string): string {
+  const extension = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";
+  return `${prefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${extension}`;
 }
 
-function mustMatch(what: string, value: string, pattern: RegExp): void {
+function requireMatch(what: string, value: string, pattern: RegExp): void {
   if (!pattern.test(value))
     throw new Refusal(
       "backup-misnamed",
@@ -70,4 +75,4 @@ function mustMatch(what: string, value: string, pattern: RegExp): void {
 }
 
 /** Extracts the date and run id (`20261124-213301-a1b2c3`) from a backup's file name. Other names give "". */
-export const backupRunIn = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";
+export const parseBackupSet = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";

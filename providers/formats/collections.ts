@@ -3,10 +3,13 @@
 type ByName<T> = Readonly<Record<string, T>>;
 
 /** Transforms each value. A key whose new value is undefined is left out. */
-export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) => U | undefined): Record<string, U> {
+export function mapValues<T, U>(
+  map: ByName<T>,
+  transform: (value: T, key: string) => U | undefined,
+): Record<string, U> {
   const result: Record<string, U> = {};
   for (const key of Object.keys(map)) {
-    const value = change(map[key] as T, key);
+    const value = transform(map[key] as T, key);
     if (value !== undefined) setKey(result, key, value);
   }
   return result;
@@ -24,17 +27,17 @@ function setKey<T>(map: Record<string, T>, key: string, value: T): void {
 }
 
 /** Transforms each value with an async function. All calls run concurrently. */
-export async function awaitValues<T, U>(
+export async function mapValuesAsync<T, U>(
   map: ByName<T>,
-  change: (value: T, key: string) => Promise<U>,
+  transform: (value: T, key: string) => Promise<U>,
 ): Promise<Record<string, U>> {
-  const entries = Object.entries(map).map(async ([key, value]) => [key, await change(value, key)] as const);
+  const entries = Object.entries(map).map(async ([key, value]) => [key, await transform(value, key)] as const);
   return Object.fromEntries(await Promise.all(entries));
 }
 
-export function filterKeys<T>(map: ByName<T>, keeps: (key: string, value: T) => boolean): Record<string, T> {
+export function filterKeys<T>(map: ByName<T>, shouldKeep: (key: string, value: T) => boolean): Record<string, T> {
   const result: Record<string, T> = {};
-  for (const key of Object.keys(map)) if (keeps(key, map[key] as T)) setKey(result, key, map[key] as T);
+  for (const key of Object.keys(map)) if (shouldKeep(key, map[key] as T)) setKey(result, key, map[key] as T);
   return result;
 }
 
@@ -66,14 +69,14 @@ export const median = (values: readonly number[]): number | undefined =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 
 /** Caches the results of `compute` for the `maxEntries` most recently used texts. */
-export function memoizeRecent<T extends object>(most: number, compute: (text: string) => T): (text: string) => T {
-  const known = new Map<string, T>();
+export function memoizeRecent<T extends object>(maxEntries: number, compute: (text: string) => T): (text: string) => T {
+  const cache = new Map<string, T>();
   return (text) => {
-    const result = known.get(text) ?? compute(text);
-    known.delete(text);
-    known.set(text, result);
-    const [oldest = text] = known.keys();
-    if (known.size > most) known.delete(oldest);
+    const result = cache.get(text) ?? compute(text);
+    cache.delete(text);
+    cache.set(text, result);
+    const [oldest = text] = cache.keys();
+    if (cache.size > maxEntries) cache.delete(oldest);
     return result;
   };
 }

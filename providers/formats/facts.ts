@@ -39,7 +39,7 @@ export const ifReachable = <T extends object>(facts: T | Unreachable | undefined
 export const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
   facts === undefined || "unknown" in facts ? undefined : facts;
 
-export const decode = (bytes: Uint8Array): string => {
+export const decodeText = (bytes: Uint8Array): string => {
   const buffer = Buffer.from(bytes);
   const utf8 = buffer.toString("utf8");
   return buffer.equals(Buffer.from(utf8, "utf8")) ? utf8 : buffer.toString("latin1");
@@ -47,7 +47,7 @@ export const decode = (bytes: Uint8Array): string => {
 
 export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   path,
-  text: decode(bytes),
+  text: decodeText(bytes),
   sha256: sha256Hex(bytes),
 });
 

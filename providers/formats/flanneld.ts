@@ -4,7 +4,7 @@
  */
 import { type HostIdentity, isAddressOf } from "./addresses.ts";
 import { hostAndPort } from "./etcd/conf.ts";
-import { appendItem, dropItems, effectiveAssignment, itemsOf } from "./shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
 import { Refusal } from "./text/refusal.ts";
 
 const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
@@ -30,16 +30,16 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
 }
 
 /** Appends to each key the URL that `urlToAdd` returns for its current URLs. @throws Refusal as `dropEndpoint` does */
-export const addEndpoint = (conf: string, urlBeside: (urls: readonly string[]) => string | undefined): string =>
+export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) => string | undefined): string =>
   KEYS.reduce((text, key) => {
     const assignment = effectiveAssignment(text, key);
-    const url = assignment && urlBeside(itemsOf(assignment.value));
+    const url = assignment && urlToAdd(splitItems(assignment.value));
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
   }, conf);
 
 /** Returns the URLs of both keys. @throws Refusal as `dropEndpoint` does */
-export const endpointsIn = (conf: string): string[] => [
-  ...new Set(KEYS.flatMap((key) => itemsOf(effectiveAssignment(conf, key)?.value ?? ""))),
+export const parseFlannelEndpoints = (conf: string): string[] => [
+  ...new Set(KEYS.flatMap((key) => splitItems(effectiveAssignment(conf, key)?.value ?? ""))),
 ];
 
 function dropFromKey(conf: string, key: string, host: HostIdentity): { text: string; dropped: readonly string[] } {

@@ -13,12 +13,12 @@ export interface HostsEntry {
   readonly names: readonly string[];
 }
 
-const wholeLines = (text: string): string[] => mapLines(text, (body, eol) => body + eol);
+const linesWithEndings = (text: string): string[] => mapLines(text, (body, eol) => body + eol);
 const withoutNewline = (line: string): string => (line.endsWith("\n") ? line.slice(0, -1) : line);
 
 /** Lines that are not an address followed by names are left out, so that no edit touches them. */
 export function parseHostsEntries(text: string): HostsEntry[] {
-  return wholeLines(text).flatMap((whole, at): HostsEntry[] => {
+  return linesWithEndings(text).flatMap((whole, at): HostsEntry[] => {
     const line = withoutNewline(whole);
     // An editor may show the text after a lone carriage return as a separate line.
     if (/\r[^\r]/.test(line)) return [];
@@ -29,7 +29,7 @@ export function parseHostsEntries(text: string): HostsEntry[] {
 
 export function withoutEntries(text: string, entries: readonly HostsEntry[]): string {
   const deleted = new Set(entries.map(({ line }) => line));
-  return wholeLines(text)
+  return linesWithEndings(text)
     .filter((_line, at) => !deleted.has(at + 1))
     .join("");
 }
@@ -40,11 +40,11 @@ const entryKey = ({ address, names }: HostsEntry): string => [address, ...names]
 export function withRestoredEntries(
   text: string,
   copies: readonly string[],
-  isOwn: (entry: HostsEntry) => boolean,
+  belongsToHost: (entry: HostsEntry) => boolean,
 ): string {
   const current = parseHostsEntries(text);
   const restored = copies.flatMap((copy) => {
-    const missing = findDeletedEntries(current, parseHostsEntries(copy), isOwn);
+    const missing = findDeletedEntries(current, parseHostsEntries(copy), belongsToHost);
     return missing.length === 0 ? [] : [{ copy, result: insertLines(text, copy, missing) }];
   });
   // After several retirements, only an older copy has the original order of the lines.
@@ -55,10 +55,10 @@ export function withRestoredEntries(
 function findDeletedEntries(
   current: readonly HostsEntry[],
   earlier: readonly HostsEntry[],
-  isOwn: (entry: HostsEntry) => boolean,
+  belongsToHost: (entry: HostsEntry) => boolean,
 ): HostsEntry[] {
   const [present, known] = [new Set(current.map(entryKey)), new Set(earlier.map(entryKey))];
-  const missing = earlier.filter((entry) => !present.has(entryKey(entry)) && isOwn(entry));
+  const missing = earlier.filter((entry) => !present.has(entryKey(entry)) && belongsToHost(entry));
   const names = new Set(missing.flatMap((entry) => entry.names.map(canonicalAddress)));
   const isReplaced = current.some(
     (entry) => !known.has(entryKey(entry)) && entry.names.some((name) => names.has(canonicalAddress(name))),
@@ -68,13 +68,13 @@ function findDeletedEntries(
 
 /** Inserts each entry after the last line that precedes it in the copy and is still in the text. */
 function insertLines(text: string, copy: string, entries: readonly HostsEntry[]): string {
-  const lines = wholeLines(text);
-  const places = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));
+  const lines = linesWithEndings(text);
+  const positions = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));
   const wanted = new Set(entries.map(({ line }) => line));
   const insertions: { at: number; line: string }[] = [];
   let at = 0;
-  for (const [n, line] of wholeLines(copy).entries()) {
-    const [first, second] = places.get(withoutNewline(line)) ?? [];
+  for (const [n, line] of linesWithEndings(copy).entries()) {
+    const [first, second] = positions.get(withoutNewline(line)) ?? [];
     if (wanted.has(n + 1)) insertions.push({ at, line });
     else if (at < lines.length && withoutNewline(lines[at] ?? "") === withoutNewline(line)) at += 1;
     else if (first !== undefined && second === undefined) at = first + 1;

@@ -19,7 +19,7 @@ import {
 import { type HostIdentity, addressMatcher, isAddressOf } from "./addresses.ts";
 import { sortedKeysJson, memoizeRecent } from "./collections.ts";
 import { hostAndPort } from "./etcd/conf.ts";
-import { appendItem, dropItems, effectiveAssignment, itemsOf } from "./shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
 import type { RefusalCode } from "./text/refusal-codes.ts";
 import { Refusal } from "./text/refusal.ts";
 
@@ -41,11 +41,11 @@ interface Edited<Dropped> {
 }
 
 /** A YAML node with its offsets in the text: `[start, end of the value, end including its comment]`. */
-type Placed = Node & { range: [number, number, number] };
+type RangedNode = Node & { range: [number, number, number] };
 
 interface ClientUrl {
   readonly url: string;
-  readonly node: Placed & Scalar;
+  readonly node: RangedNode & Scalar;
 }
 
 /**
@@ -87,7 +87,7 @@ export function addClientUrl(yaml: string, url: string): string {
   const quote = isPlain ? "" : last.node.type === "QUOTE_SINGLE" ? "'" : '"';
   const item = quote + url + quote;
   if (sequence.flow === true) return `${yaml.slice(0, end)}, ${item}${yaml.slice(end)}`;
-  const [lineStart] = blockCut(yaml, sequence, sequence.items.length - 1, last.node);
+  const [lineStart] = blockItemRange(yaml, sequence, sequence.items.length - 1, last.node);
   const indent = /^[ \t]*/.exec(yaml.slice(lineStart, start))?.[0] ?? "";
   const lineEnd = end + yaml.slice(end).search(/\r?\n|$/);
   return `${yaml.slice(0, lineEnd)}${yaml.includes("\r\n") ? "\r\n" : "\n"}${indent}- ${item}${yaml.slice(lineEnd)}`;
@@ -110,7 +110,7 @@ export function masterCountOf(yaml: string): number | undefined {
 export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: string; value: string }> {
   let text = env;
   const dropped = NO_PROXY_KEYS.flatMap((key) => {
-    if (followsTheOther(text, key)) return [];
+    if (refersToOtherKey(text, key)) return [];
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
     const after = dropItems(text, assignment, (item) => isAddressOf(host, item));
@@ -123,11 +123,11 @@ export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: stri
 /** Appends the items that `findMissing` returns to NO_PROXY and no_proxy. @throws Refusal as `dropNoProxy` does */
 export const addNoProxy = (
   env: string,
-  lacking: (items: readonly string[], key: string) => readonly string[],
+  findMissing: (items: readonly string[], key: string) => readonly string[],
 ): string =>
   NO_PROXY_KEYS.reduce((text, key) => {
-    const assignment = followsTheOther(text, key) ? undefined : effectiveAssignment(text, key);
-    const items = assignment === undefined ? [] : lacking(itemsOf(assignment.value), key);
+    const assignment = refersToOtherKey(text, key) ? undefined : effectiveAssignment(text, key);
+    const items = assignment === undefined ? [] : findMissing(splitItems(assignment.value), key);
     return assignment === undefined || items.length === 0 ? text : appendItem(text, assignment, items.join(","));
   }, env);
 
@@ -137,14 +137,14 @@ export const addNoProxy = (
  */
 export function noProxyList(env: string, key: string): string[] {
   for (const each of new Set([key, ...NO_PROXY_KEYS])) {
-    const assignment = followsTheOther(env, each) ? undefined : effectiveAssignment(env, each);
-    if (assignment !== undefined) return itemsOf(assignment.value);
+    const assignment = refersToOtherKey(env, each) ? undefined : effectiveAssignment(env, each);
+    if (assignment !== undefined) return splitItems(assignment.value);
   }
   return [];
 }
 
 /** Checks for `no_proxy=$NO_PROXY` or `NO_PROXY=$no_proxy`. */
-function followsTheOther(env: string, key: string): boolean {
+function refersToOtherKey(env: string, key: string): boolean {
   const last = env.split(/\r?\n/).findLast((line) => new RegExp(`^\\s*(?:export\\s+)?${key}=`).test(line)) ?? "";
   const other = key === "NO_PROXY" ? "no_proxy" : "NO_PROXY";
   return new RegExp(`=(["]?)\\$(?:${other}|\\{${other}\\})\\1\\s*(?:#.*)?$`).test(last);
@@ -154,7 +154,7 @@ function followsTheOther(env: string, key: string): boolean {
 function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): Edited<DroppedSetting> {
   const sequence = urlSequence(yaml);
   const urls = urlsOf(yaml, sequence);
-  const index = urls.findIndex(({ url }) => urlNamesHost(host, hostAndPort(url)?.host ?? "", urls, others));
+  const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostAndPort(url)?.host ?? "", urls, others));
   const leaving = urls[index];
   if (sequence === undefined || leaving === undefined) return { text: yaml, dropped: [] };
   const { url, node } = leaving;
@@ -167,28 +167,33 @@ function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): 
       `${URLS} puts an anchor or tag before ${url}, which other lines may refer to; write it plainly`,
     ).at(where);
   }
-  const [start, end] = sequence.flow === true ? flowCut(yaml, urls, index) : blockCut(yaml, sequence, index, node);
+  const [start, end] =
+    sequence.flow === true ? flowItemRange(yaml, urls, index) : blockItemRange(yaml, sequence, index, node);
   const rest = dropUrls(yaml.slice(0, start) + yaml.slice(end), host, others);
   return { text: rest.text, dropped: [{ path: URLS, value: url }, ...rest.dropped] };
 }
 
 /** Matches the host's name or address. Its short name also matches, unless another host or URL shares it. */
-function urlNamesHost(
+function urlMatchesHost(
   host: HostIdentity,
-  named: string,
+  urlHost: string,
   urls: readonly ClientUrl[],
   others: readonly string[],
 ): boolean {
-  if (isAddressOf(host, named)) return true;
-  const short = shortOf(host.name);
-  const alike = urls.filter(({ url }) => shortOf(hostAndPort(url)?.host ?? "") === short);
-  return named.toLowerCase() === short && alike.length === 1 && !others.some((other) => shortOf(other) === short);
+  if (isAddressOf(host, urlHost)) return true;
+  const short = shortHostName(host.name);
+  const sameShortName = urls.filter(({ url }) => shortHostName(hostAndPort(url)?.host ?? "") === short);
+  return (
+    urlHost.toLowerCase() === short &&
+    sameShortName.length === 1 &&
+    !others.some((other) => shortHostName(other) === short)
+  );
 }
 
-const shortOf = (name: string): string => name.toLowerCase().split(".")[0] ?? "";
+const shortHostName = (name: string): string => name.toLowerCase().split(".")[0] ?? "";
 
 /** Returns the range of a `- url` item's lines, with its trailing comment. Comments on separate lines are kept. */
-function blockCut(yaml: string, sequence: YAMLSeq, index: number, { range }: Placed): [number, number] {
+function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range }: RangedNode): [number, number] {
   const { items } = sequence.srcToken as CST.BlockSequence;
   const dashes = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
   const dash = dashes[index]?.offset ?? range[0];
@@ -202,17 +207,17 @@ function blockCut(yaml: string, sequence: YAMLSeq, index: number, { range }: Pla
 }
 
 /** Returns the range of an item of `[a, b]` with one comma, or its whole line if the item is alone on the line. */
-function flowCut(yaml: string, urls: readonly ClientUrl[], index: number): [number, number] {
+function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number): [number, number] {
   const [start, end] = urls[index]?.node.range ?? [0, 0];
-  const behind = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
-  if (behind !== undefined) return wholeLine(yaml, start, end + behind.length);
+  const commaAfter = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
+  if (commaAfter !== undefined) return expandToLine(yaml, start, end + commaAfter.length);
   const before = urls[index - 1]?.node.range[1] ?? start;
   if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(before, start))) return [before, end];
   const text = `${URLS} has comments between its items; put each URL on its own "- url" line`;
   throw refusalAt(yaml, start, "urls-with-comments", text);
 }
 
-function wholeLine(yaml: string, start: number, end: number): [number, number] {
+function expandToLine(yaml: string, start: number, end: number): [number, number] {
   const lineStart = yaml.lastIndexOf("\n", start - 1) + 1;
   const rest = /^(?:#[^\n]*)?\r?\n/.exec(yaml.slice(end))?.[0];
   const alone = lineStart > 0 && /^[ \t]*$/.test(yaml.slice(lineStart, start));
@@ -221,7 +226,7 @@ function wholeLine(yaml: string, start: number, end: number): [number, number] {
 
 function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
   return (sequence?.items ?? []).map((item) => {
-    const node = item as Placed;
+    const node = item as RangedNode;
     if (isScalar(node) && typeof node.value === "string" && !node.type?.startsWith("BLOCK"))
       return { url: node.value, node };
     const text = `${URLS} holds an item that is not a plain URL (an alias, or no text)`;
@@ -236,7 +241,7 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
   throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS} is not a list of URLs`);
 }
 
-function countNode(yaml: string): { value: number; node: Placed } | undefined {
+function countNode(yaml: string): { value: number; node: RangedNode } | undefined {
   const node = nodeAt(yaml, ["kubernetesMasterConfig", "masterCount"]);
   if (node === undefined) return undefined;
   // OpenShift 3.11 no longer reads this key, so a quoted number is accepted too.
@@ -246,24 +251,24 @@ function countNode(yaml: string): { value: number; node: Placed } | undefined {
 }
 
 /** Returns the node at a path of two keys, or undefined if a key is absent or the parent is null. */
-function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefined {
-  const parent = child(yaml, knownMappingOf(yaml), path[0]);
+function nodeAt(yaml: string, path: readonly [string, string]): RangedNode | undefined {
+  const parent = findChild(yaml, cachedRootMapping(yaml), path[0]);
   if (parent === undefined || (isScalar(parent) && parent.value === null)) return undefined;
-  if (isMap(parent)) return child(yaml, parent, path[1]);
+  if (isMap(parent)) return findChild(yaml, parent, path[1]);
   throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
 }
 
 /** Refuses merge keys and aliases. OpenShift follows them, so editing their source would change other settings. */
-function child(yaml: string, map: YAMLMap, key: string): Placed | undefined {
+function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefined {
   const same = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
   if (same.length > 1) {
-    const lines = same.map((item) => lineNumberAt(yaml, (item.key as Placed).range[0]));
+    const lines = same.map((item) => lineNumberAt(yaml, (item.key as RangedNode).range[0]));
     throw new Refusal("key-twice", `${key} stands there twice, and the last one counts: take the other out`).at(
       `line ${lines.join(" and line ")}`,
     );
   }
-  const node = map.get(key, true) as Placed | undefined;
-  const line = `line ${lineNumberAt(yaml, (node ?? (map as Placed & YAMLMap)).range[0])}`;
+  const node = map.get(key, true) as RangedNode | undefined;
+  const line = `line ${lineNumberAt(yaml, (node ?? (map as RangedNode & YAMLMap)).range[0])}`;
   if (node === undefined && hasMergeKey(map))
     throw new Refusal("key-merged", `${key} may come from a merge key (<<); write it out`).at(line);
   if (isAlias(node)) throw new Refusal("key-aliased", `${key} is an alias (*${node.source}); write it out`).at(line);
@@ -275,9 +280,9 @@ function hasMergeKey(map: YAMLMap): boolean {
 }
 
 /** Cached, because every plan and check parses the same few files. Callers must not modify the result. */
-const knownMappingOf = memoizeRecent(32, mappingOf);
+const cachedRootMapping = memoizeRecent(32, parseRootMapping);
 
-function mappingOf(yaml: string): YAMLMap {
+function parseRootMapping(yaml: string): YAMLMap {
   // OpenShift 3.11 uses the last of two duplicate keys, so duplicates only matter for the keys that are edited here.
   const documents = [...parseAllDocuments(yaml, { keepSourceTokens: true, prettyErrors: false, uniqueKeys: false })];
   const error = documents.flatMap((document) => document.errors)[0];
@@ -302,7 +307,7 @@ interface ConfigOfHost {
 }
 
 /** These keys differ between masters by design: they list the etcd members and patterns of the host's own names. */
-const ownKeys = ["etcdClientInfo", "corsAllowedOrigins"];
+const perHostKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 
 /** Lists the top-level keys that differ, ignoring host names and lists of masters. Empty if a file is invalid. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
@@ -314,7 +319,7 @@ export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): st
       .replace(/"masterCount":"?\d+"?/, "")
       .replace(/[\w.-]+/g, (word) => (matchers.some((isHost) => isHost(word)) ? "" : word));
   return Object.keys({ ...ours, ...theirs }).filter(
-    (key) => !ownKeys.includes(key) && comparable(ours[key]) !== comparable(theirs[key]),
+    (key) => !perHostKeys.includes(key) && comparable(ours[key]) !== comparable(theirs[key]),
   );
 }
 

@@ -43,7 +43,7 @@ export const withRole = (hosts: ClusterHosts, ...wanted: readonly Role[]): HostA
   mapValues(hosts, (host) => (hasAnyRole(host, wanted) ? host.address : undefined));
 
 /** Checks whether some master has no etcd member, or some etcd member runs on a host that is not a master. */
-export const isEtcdApart = (hosts: ClusterHosts): boolean =>
+export const hasSeparateEtcd = (hosts: ClusterHosts): boolean =>
   Object.values(hosts).some(({ roles }) => roles.includes("etcd") !== roles.includes("master"));
 
 export const addressesOf = (hosts: Readonly<Record<string, { readonly address: string }>>): Record<string, string> =>

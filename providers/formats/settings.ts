@@ -35,7 +35,7 @@ const addressOrAlias = z.string().refine((text) => isAddress(text) || /^[A-Za-z_
   error: "expected an IP address or a host name",
 });
 
-const absolute = z.string().regex(/^\/[^\0\n]*$/, { error: "expected an absolute path" });
+const absolutePath = z.string().regex(/^\/[^\0\n]*$/, { error: "expected an absolute path" });
 
 const oneLine = z
   .string()
@@ -65,7 +65,7 @@ export type LogInSettings = z.infer<z.ZodObject<typeof logInFields>>;
 
 const host = z.strictObject({ address, ...logInFields });
 
-const masterLine = host.extend({
+const masterEntry = host.extend({
   // If false, the host leaves etcd but remains a master. Removing the key makes it rejoin etcd as a new member.
   etcd: z.boolean().optional(),
 });
@@ -74,7 +74,7 @@ const haproxy = z.strictObject({
   kind: z.literal("haproxy").default("haproxy"),
   address,
   ...logInFields,
-  config: absolute.default("/etc/haproxy/haproxy.cfg"),
+  config: absolutePath.default("/etc/haproxy/haproxy.cfg"),
   service: oneLine
     .regex(/^(?!.*\.service$)[A-Za-z0-9@_][A-Za-z0-9@._-]*$/, {
       error: "expected a systemd unit's name, without .service",
@@ -91,7 +91,7 @@ const variable = z.string().regex(/^(?!OPENSHIFT_MASTERS_)[A-Za-z_][A-Za-z0-9_]*
   error: "expected the name of an environment variable, of letters, digits and _; OPENSHIFT_MASTERS_… are taken",
 });
 
-const byCommand = z.strictObject({
+const commandBalancer = z.strictObject({
   kind: z.literal("command"),
   set: oneLine,
   verify: oneLine,
@@ -103,7 +103,7 @@ const byCommand = z.strictObject({
 });
 
 /** Another host on which to test the restore of a snapshot. For a non-object, the error lists all valid forms. */
-const rehearsalHost = z.strictObject(
+const testRestoreHost = z.strictObject(
   { host: hostName, address },
   {
     error: (issue) =>
@@ -127,10 +127,10 @@ export const settingsSchema = z.strictObject({
   }),
   /** The masters, keyed by name. Deleting an entry retires that master. */
   masters: z
-    .record(hostName, masterLine)
+    .record(hostName, masterEntry)
     .refine((masters) => Object.keys(masters).length > 0, { error: "expected at least one master" }),
   /** Each entry is a haproxy that is edited over SSH or, with `kind: "command"`, the user's own commands. */
-  loadBalancers: z.record(hostName, z.union([byCommand, haproxy])).default({}),
+  loadBalancers: z.record(hostName, z.union([commandBalancer, haproxy])).default({}),
   /** The nodes that are not masters, keyed by name. */
   nodes: z.record(hostName, host).default({}),
   /** If true, deleting an entry of `nodes` retires that node. Otherwise the stack just stops tracking the node. */
@@ -147,13 +147,13 @@ export const settingsSchema = z.strictObject({
   }),
   /** Where backups and snapshots are stored, how many are kept, and for which recipients they are encrypted. */
   backup: z.strictObject({
-    directory: absolute.default("/backup"),
+    directory: absolutePath.default("/backup"),
     archive: oneLine.default("./backups"),
     keep: z.int().min(1).default(7),
     stamp: z.string().max(200).default(""),
     encrypt: oneLine.optional(),
     identity: oneLine.optional(),
-    rehearsal: z.union([z.boolean(), rehearsalHost]).default(true),
+    rehearsal: z.union([z.boolean(), testRestoreHost]).default(true),
     // If true, each new backup set is booted on this machine, and the run continues only if it boots.
     drill: z.boolean().default(false),
     // A folder with openshift, oc, etcd and etcdctl for a drill. By default they are copied from the hosts.
@@ -212,12 +212,12 @@ export const settingsSchema = z.strictObject({
 export type Settings = z.infer<typeof settingsSchema>;
 
 /** The configuration as the user writes it, in which keys with a default may be missing. */
-export type GivenSettings = z.input<typeof settingsSchema>;
+export type SettingsInput = z.input<typeof settingsSchema>;
 
 export type HaproxySettings = z.infer<typeof haproxy>;
 
 /** A load balancer that is managed through the user's own commands. The values in `environment` are secrets. */
-export type CommandSettings = z.infer<typeof byCommand>;
+export type CommandSettings = z.infer<typeof commandBalancer>;
 
 export const settingKeys = Object.keys(settingsSchema.shape) as readonly (keyof Settings)[];
 
@@ -226,8 +226,8 @@ export const settingKeys = Object.keys(settingsSchema.shape) as readonly (keyof 
  * @param get returns the JSON text of a key under `openshift-masters:`, or undefined or "" if the key is not set
  * @throws Refusal with one line for each problem
  */
-export const settingsFrom = (get: (key: string) => string | undefined): Settings =>
-  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, configuredValue(get(key))])));
+export const readSettings = (get: (key: string) => string | undefined): Settings =>
+  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, parseConfigValue(get(key))])));
 
 /** Finds unknown keys under `openshift-masters:`, so that a typo does not silently select a default. */
 export const unknownKeys = (keys: readonly string[]): string[] =>
@@ -240,25 +240,25 @@ export const unknownKeys = (keys: readonly string[]): string[] =>
 export const misspeltKeys = (keys: readonly string[]): string[] =>
   keys.filter((key) => {
     const [prefix = "", name = ""] = key.split(":");
-    const isNearly = /^open[-_]?shift[-_]?master/i.test(prefix) && prefix !== "openshift-masters";
-    return isNearly && (settingKeys as readonly string[]).includes(name);
+    const isMisspelled = /^open[-_]?shift[-_]?master/i.test(prefix) && prefix !== "openshift-masters";
+    return isMisspelled && (settingKeys as readonly string[]).includes(name);
   });
 
 /** Takes all keys of a stack, with their namespaces. @throws Refusal for a key that would be silently ignored */
-export function refuseUnreadKeys(keys: readonly string[]): void {
+export function refuseUnknownKeys(keys: readonly string[]): void {
   const misspelt = misspeltKeys(keys);
   if (misspelt.length > 0)
     throw new Refusal(
       "settings",
       `nothing reads ${misspelt.join(", ")}: the keys of this program begin with openshift-masters:, not otherwise`,
     );
-  const unknown = unknownKeys(keys).map((key) => `openshift-masters:${shownKey(key)}`);
+  const unknown = unknownKeys(keys).map((key) => `openshift-masters:${maskedKey(key)}`);
   if (unknown.length > 0)
     throw new Refusal("settings", `there is no key ${unknown.join(", ")}; there are ${settingKeys.join(", ")}`);
 }
 
 /** Parses a value as JSON. Invalid JSON is returned as text, so that a refusal can quote it. */
-export function configuredValue(text: string | undefined): unknown {
+export function parseConfigValue(text: string | undefined): unknown {
   if (text === undefined || text === "") return undefined;
   try {
     return JSON.parse(text);
@@ -272,18 +272,18 @@ export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings 
   const set = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
   const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set, etcd: withoutEmptyHosts(set["etcd"]) };
   const result = settingsSchema.safeParse(given);
-  const wrong = result.success
+  const problems = result.success
     ? [
-        ...duplicates(result.data),
-        ...differentLogIns(result.data),
-        ...incomplete(result.data),
-        ...otherAddress(result.data),
+        ...duplicateHostErrors(result.data),
+        ...conflictingLogins(result.data),
+        ...inventoryErrors(result.data),
+        ...restoreHostErrors(result.data),
       ]
-    : result.error.issues.flatMap((issue) => complaint(issue, given));
-  if (!result.success || wrong.length > 0)
+    : result.error.issues.flatMap((issue) => describeIssue(issue, given));
+  if (!result.success || problems.length > 0)
     throw new Refusal(
       "settings",
-      `refusing the stack's configuration, nothing was touched:\n${wrong.map((line) => `  - ${line}`).join("\n")}`,
+      `refusing the stack's configuration, nothing was touched:\n${problems.map((line) => `  - ${line}`).join("\n")}`,
     );
   return result.data;
 }
@@ -296,18 +296,18 @@ const withoutEmptyHosts = (etcd: unknown): unknown =>
 
 type Issue = z.core.$ZodIssue;
 
-function complaint(issue: Issue, given: unknown): string[] {
+function describeIssue(issue: Issue, given: unknown): string[] {
   if (issue.code === "invalid_union" && issue.errors.length > 0) {
     const kind = (valueAt(given, issue.path) as { kind?: unknown } | undefined)?.kind;
     const branch = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
-    return branch.flatMap((inner) => complaint({ ...inner, path: [...issue.path, ...inner.path] }, given));
+    return branch.flatMap((inner) => describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, given));
   }
   const where = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
   if (issue.code === "unrecognized_keys")
-    return issue.keys.map((key) => `${where}${where.endsWith(":") ? "" : "."}${shownKey(key)}: there is no such key`);
-  const got = issue.path.some(isSecret) ? "" : `, got ${shownValue(valueAt(given, issue.path))}`;
+    return issue.keys.map((key) => `${where}${where.endsWith(":") ? "" : "."}${maskedKey(key)}: there is no such key`);
+  const got = issue.path.some(isSecret) ? "" : `, got ${maskedValue(valueAt(given, issue.path))}`;
   const inner = issue.code === "invalid_key" ? issue.issues.map((cause) => cause.message).join(", ") : issue.message;
-  return [`${where}: ${inner}${issue.code === "invalid_key" ? `, got ${shownValue(issue.path.at(-1))}` : got}`];
+  return [`${where}: ${inner}${issue.code === "invalid_key" ? `, got ${maskedValue(issue.path.at(-1))}` : got}`];
 }
 
 const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
@@ -321,55 +321,55 @@ const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
 const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
 
 /** Hides any value in the key. If a colon or a space is missing, YAML reads a key and its value as one key. */
-const shownKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
+const maskedKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
 
 /** A typo can also move a secret into the text of another value. */
 const secretInText = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
 
-function shownValue(value: unknown): string {
+function maskedValue(value: unknown): string {
   const masked = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
   const json = value === undefined ? "nothing" : JSON.stringify(value, masked).replace(secretInText, " (not shown)");
   return json.length > 80 ? `${json.slice(0, 80)}…` : json;
 }
 
-type HostLines = Settings["nodes"];
+type HostMap = Settings["nodes"];
 
 const sharedHostHint = ". For haproxy on a master or a node, use the same name and address in both lines";
 
-function duplicates(settings: Settings): string[] {
+function duplicateHostErrors(settings: Settings): string[] {
   const places = new Map<string, string>();
-  const wrong: string[] = [];
+  const problems: string[] = [];
   const { masters, nodes } = settings;
   // haproxy may run on a master or a node, and etcd may run on a node or a load balancer.
   const loadBalancers = notDeclaredIn(haproxiesIn(settings), { ...nodes, ...masters });
   const etcdHosts = notDeclaredIn(settings.etcd.hosts, { ...nodes, ...loadBalancers });
   for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
-    for (const [name, { address, sshAddress = address }] of Object.entries<HostLines[string]>(hosts)) {
-      const here = `openshift-masters:${group}.${name}`;
-      for (const taken of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
-        const other = places.get(taken);
-        if (other === undefined) places.set(taken, here);
+    for (const [name, { address, sshAddress = address }] of Object.entries<HostMap[string]>(hosts)) {
+      const keyPath = `openshift-masters:${group}.${name}`;
+      for (const identifier of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
+        const other = places.get(identifier);
+        if (other === undefined) places.set(identifier, keyPath);
         else
-          wrong.push(
-            `${here}: ${taken.startsWith("name ") ? "the name" : `the address ${taken}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? sharedHostHint : ""}`,
+          problems.push(
+            `${keyPath}: ${identifier.startsWith("name ") ? "the name" : `the address ${identifier}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? sharedHostHint : ""}`,
           );
       }
     }
-  return wrong;
+  return problems;
 }
 
 /** Leaves out the hosts that are also among `others`, with the same name and address. */
-const notDeclaredIn = (hosts: HostLines, others: HostLines): HostLines =>
+const notDeclaredIn = (hosts: HostMap, others: HostMap): HostMap =>
   filterKeys(hosts, (name, { address }) => !isSameHost(address, ownValue(others, name)));
 
-const isSameHost = (address: string, other: HostLines[string] | undefined): boolean =>
+const isSameHost = (address: string, other: HostMap[string] | undefined): boolean =>
   other !== undefined && canonicalAddress(other.address) === canonicalAddress(address);
 
 /** A host has one SSH connection for all of its roles, so its entries must have the same SSH settings. */
-const differentLogIns = (settings: Settings): string[] =>
+const conflictingLogins = (settings: Settings): string[] =>
   Object.entries(haproxiesIn(settings)).flatMap(([name, balancer]) =>
     (["masters", "nodes"] as const).flatMap((group) => {
-      const other = ownValue<HostLines[string]>(settings[group], name);
+      const other = ownValue<HostMap[string]>(settings[group], name);
       if (!isSameHost(balancer.address, other)) return [];
       return (Object.keys(logInFields) as (keyof LogInSettings)[])
         .filter((key) => JSON.stringify(balancer[key]) !== JSON.stringify(other?.[key]))
@@ -381,7 +381,7 @@ const differentLogIns = (settings: Settings): string[] =>
   );
 
 /** If the test restore host is also declared elsewhere, both entries must have the same address. */
-function otherAddress({ backup: { rehearsal }, ...settings }: Settings): string[] {
+function restoreHostErrors({ backup: { rehearsal }, ...settings }: Settings): string[] {
   if (typeof rehearsal === "boolean") return [];
   return (["masters", "loadBalancers", "nodes"] as const).flatMap((group) => {
     const entry = settings[group][rehearsal.host];
@@ -393,11 +393,11 @@ function otherAddress({ backup: { rehearsal }, ...settings }: Settings): string[
   });
 }
 
-const incomplete = ({ inventory: { host: elsewhere, ...inventory } }: Settings): string[] => [
+const inventoryErrors = ({ inventory: { host: remoteHost, ...inventory } }: Settings): string[] => [
   ...(["address", "path"] as const)
-    .filter((key) => elsewhere !== undefined && inventory[key] === undefined)
+    .filter((key) => remoteHost !== undefined && inventory[key] === undefined)
     .map((key) => `openshift-masters:inventory.${key}: the inventory lies on another host, expected its ${key}`),
-  ...(elsewhere !== undefined && inventory.commit
+  ...(remoteHost !== undefined && inventory.commit
     ? ["openshift-masters:inventory.commit: the inventory lies on another host, and git is asked on this machine only"]
     : []),
 ];
@@ -416,22 +416,25 @@ export function declaredHosts(
   masters: HostAddresses = addressesOf(settings.masters),
 ): ClusterHosts {
   const hosts: Record<string, ClusterHost> = { ...withoutEtcdRole(asMasters(masters), mastersWithoutEtcd(settings)) };
-  const declare = (role: Role, some: readonly (readonly [string, { readonly address: string }])[]): void => {
-    for (const [name, { address }] of some) {
+  const addRole = (role: Role, entries: readonly (readonly [string, { readonly address: string }])[]): void => {
+    for (const [name, { address }] of entries) {
       const { roles, ...known } = hosts[name] ?? { address, roles: [] };
       hosts[name] = { ...known, roles: [...new Set([...roles, role])] };
     }
   };
-  declare("etcd", Object.entries(settings.etcd.hosts));
-  declare("node", Object.entries(settings.nodes));
-  declare("balancer", Object.entries(haproxiesIn(settings)));
+  addRole("etcd", Object.entries(settings.etcd.hosts));
+  addRole("node", Object.entries(settings.nodes));
+  addRole("balancer", Object.entries(haproxiesIn(settings)));
   return hosts;
 }
 
 export type LogIns = Readonly<Record<string, LogInSettings>>;
 
 /** Returns the host's own SSH settings, or undefined if it has none or is not declared. */
-export function ownLogInOf({ masters, loadBalancers, nodes, etcd }: Settings, name: string): LogInSettings | undefined {
+export function hostLoginSettings(
+  { masters, loadBalancers, nodes, etcd }: Settings,
+  name: string,
+): LogInSettings | undefined {
   const entry: object = masters[name] ?? loadBalancers[name] ?? nodes[name] ?? etcd.hosts[name] ?? {};
   const logIn = filterKeys({ ...entry }, (key) => key in logInFields);
   return Object.keys(logIn).length === 0 ? undefined : logIn;

@@ -50,12 +50,12 @@ const WORD = /(?:[^ \t'"\\;&|()<>]|'[^']*'|"(?:\\.|[^"\\])*"|\\.)+/y;
 const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"/g;
 const OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
 const CLOSERS = new Set(["fi", "done", "esac", "}"]);
-const LEADS_COMMAND = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
+const COMMAND_PREFIXES = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
 /** bash's keywords, and the built-in commands that can change variables or affect later lines. */
 const SHELL_WORDS = new Set([
   ...OPENERS,
   ...CLOSERS,
-  ...LEADS_COMMAND,
+  ...COMMAND_PREFIXES,
   ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
   ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
 ]);
@@ -66,8 +66,8 @@ const CHANGES_COMMANDS =
 /** Returns all lines except harmless comments that lack a `#`. Cached, because planners read the same files often. */
 const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
   const lines = scanLines(text);
-  const notes = new Set(proseLines(lines).filter(isPassedOver));
-  return lines.filter((line) => !notes.has(line));
+  const comments = new Set(proseLines(lines).filter(isHarmlessProse));
+  return lines.filter((line) => !comments.has(line));
 });
 
 /**
@@ -75,28 +75,28 @@ const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
  * @throws Refusal with the line number if the last line that could set the key is not a plain `KEY=value`
  */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
-  const last = commandLines(text).findLast((line) => concerns(line, key));
+  const last = commandLines(text).findLast((line) => maySetKey(line, key));
   if (last === undefined) return undefined;
-  const reason = obstacle(last, key);
+  const reason = whyNotEditable(last, key);
   if (reason !== undefined) {
     throw new Refusal(
       "assignment-not-plain",
       `cannot tell what ${key} is set to: ${reason}; write it as one plain ${key}=value line`,
     ).at(`line ${last.number}`);
   }
-  return assignmentOn(last, key);
+  return parseAssignment(last, key);
 }
 
 /** A line of ordinary text that was meant as a comment but lacks the `#`. */
-export interface UnmarkedNote {
+export interface UnmarkedComment {
   /** The 1-based line number. */
   readonly line: number;
   /** False if the line has an unclosed quote, a bracket or similar, which may stop the shell from reading further. */
   readonly isHarmless: boolean;
 }
 
-export const unmarkedNotes = (text: string): UnmarkedNote[] =>
-  proseLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isPassedOver(line) }));
+export const findUnmarkedComments = (text: string): UnmarkedComment[] =>
+  proseLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isHarmlessProse(line) }));
 
 function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
   const end = lines.findIndex(({ code }) => CHANGES_COMMANDS.test(code));
@@ -118,7 +118,7 @@ function beginsProse(tokens: readonly Token[], at: number): boolean {
 }
 
 /** The shell treats such a line as external commands and continues. External commands cannot change its variables. */
-const isPassedOver = ({ open, code, tokens }: ScannedLine): boolean =>
+const isHarmlessProse = ({ open, code, tokens }: ScannedLine): boolean =>
   open === "" &&
   beginsProse(tokens, 0) &&
   !/[$`]/.test(code) &&
@@ -132,7 +132,7 @@ export interface DroppedItems {
 }
 
 /** Splits a comma-separated value into trimmed items. Blank items, as after a trailing comma, are left out. */
-export function itemsOf(value: string): string[] {
+export function splitItems(value: string): string[] {
   return value
     .split(",")
     .map((item) => item.trim())
@@ -140,13 +140,13 @@ export function itemsOf(value: string): string[] {
 }
 
 /** Removes the items that match `shouldDrop`, each with one comma. Quotes and the other items are preserved. */
-export function dropItems(text: string, assignment: Assignment, leaves: (item: string) => boolean): DroppedItems {
+export function dropItems(text: string, assignment: Assignment, shouldDrop: (item: string) => boolean): DroppedItems {
   const items = assignment.value.split(",");
-  const goes = items.map((item) => item.trim() !== "" && leaves(item.trim()));
-  const dropped = items.filter((_, index) => goes[index]).map((item) => item.trim());
-  const left = itemsOf(items.filter((_, index) => !goes[index]).join(","));
+  const isDropped = items.map((item) => item.trim() !== "" && shouldDrop(item.trim()));
+  const dropped = items.filter((_, index) => isDropped[index]).map((item) => item.trim());
+  const left = splitItems(items.filter((_, index) => !isDropped[index]).join(","));
   if (dropped.length === 0) return { text, dropped, left };
-  const value = renderPieces(assignment.pieces, keptCharacters(items, goes));
+  const value = renderPieces(assignment.pieces, keptCharacters(items, isDropped));
   return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, left };
 }
 
@@ -165,10 +165,10 @@ export function setValue(text: string, key: string, value: string): string {
 }
 
 /** Returns a keep flag for each character. A removed item takes its comma along, and no trailing comma is left. */
-function keptCharacters(items: readonly string[], goes: readonly boolean[]): boolean[] {
-  const lastKept = goes.lastIndexOf(false);
+function keptCharacters(items: readonly string[], isDropped: readonly boolean[]): boolean[] {
+  const lastKept = isDropped.lastIndexOf(false);
   return items.flatMap((item, index) => {
-    const keep = goes[index] !== true;
+    const keep = isDropped[index] !== true;
     const comma = index < items.length - 1 ? [keep && index !== lastKept] : [];
     return [...new Array<boolean>(item.length).fill(keep), ...comma];
   });
@@ -187,7 +187,7 @@ function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): strin
 }
 
 /** Checks whether the line could set the key. A mention in another key's value cannot, and nor can `export KEY`. */
-function concerns(line: ScannedLine, key: string): boolean {
+function maySetKey(line: ScannedLine, key: string): boolean {
   if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
   const words = line.tokens.map((token) => token.raw);
@@ -197,30 +197,30 @@ function concerns(line: ScannedLine, key: string): boolean {
 }
 
 /** Returns the reason why the line cannot be edited, or undefined if it is a plain assignment. */
-function obstacle(line: ScannedLine, key: string): string | undefined {
-  const { raw = "" } = target(line) ?? {};
-  const live = line.code.replace(QUOTED, (quoted) => (quoted.startsWith("'") ? "" : quoted));
+function whyNotEditable(line: ScannedLine, key: string): string | undefined {
+  const { raw = "" } = assignmentWord(line) ?? {};
+  const expandable = line.code.replace(QUOTED, (quoted) => (quoted.startsWith("'") ? "" : quoted));
   if (line.carried) return "it stands in a value or command that began on an earlier line";
   const withoutExport = line.code.trimStart().replace(/^export[ \t]+/, "");
   if (withoutExport.startsWith(`${key}+=`)) return `${key}+= appends to an earlier value`;
   if (line.open === "\\") return "a backslash continues it on the next line";
   if (line.open !== "") return `its quotes (${line.open}) are not balanced`;
-  if (/[$`]/.test(live)) return "it holds a shell expansion ($ or backtick)";
+  if (/[$`]/.test(expandable)) return "it holds a shell expansion ($ or backtick)";
   if (!raw.startsWith(`${key}=`)) return "the line holds more than one command or word";
   if (line.depth > 0) return "it stands inside a conditional, loop, function or here-document";
-  if (live.includes("\\")) return "its value holds a backslash";
+  if (expandable.includes("\\")) return "its value holds a backslash";
   return undefined;
 }
 
 /** Returns the line's only word, not counting a leading `export`. Returns undefined if the line has more. */
-function target(line: ScannedLine): Token | undefined {
+function assignmentWord(line: ScannedLine): Token | undefined {
   const [first, second] = line.tokens;
   if (line.tokens.length === 1) return first;
   return line.tokens.length === 2 && first?.raw === "export" && second?.kind === "word" ? second : undefined;
 }
 
-function assignmentOn(line: ScannedLine, key: string): Assignment | undefined {
-  const word = target(line);
+function parseAssignment(line: ScannedLine, key: string): Assignment | undefined {
+  const word = assignmentWord(line);
   if (word === undefined) return undefined;
   const written = word.raw.slice(key.length + 1);
   const start = line.offset + word.column + key.length + 1;
@@ -246,7 +246,7 @@ function scanLines(text: string): ScannedLine[] {
       offset,
       carried: open !== "",
       depth,
-      ...scan(written, open, joined),
+      ...scanLine(written, open, joined),
     };
     lines.push(line);
     offset += whole.length + 1;
@@ -258,7 +258,7 @@ function scanLines(text: string): ScannedLine[] {
 }
 
 /** Splits a line into tokens, up to a comment or an unclosed quote. `open` and `joined` come from earlier lines. */
-function scan(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
+function scanLine(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
   let at = open === "" || open === "\\" ? 0 : afterQuote(line, open);
   if (at < 0) return { tokens, code: line, open };
@@ -291,7 +291,7 @@ function depthAfter(tokens: readonly Token[], before: number): number {
     const opens = raw === "(" || (command && OPENERS.has(raw));
     const closes = (raw === ")" && tokens.some((token) => token.raw === "(")) || (command && CLOSERS.has(raw));
     depth = Math.max(0, depth + (opens ? 1 : 0) - (closes ? 1 : 0));
-    command = LEADS_COMMAND.has(raw) || (command && kind === "word" && /^\w+\+?=/.test(raw));
+    command = COMMAND_PREFIXES.has(raw) || (command && kind === "word" && /^\w+\+?=/.test(raw));
   }
   return depth;
 }

@@ -7,7 +7,7 @@ import type { Assignment } from "./shell-assignments.ts";
 import { Refusal } from "./text/refusal.ts";
 
 /** Each pattern matches a short piece. An unbounded repetition could overflow the regex stack on a large file. */
-const pieces = {
+const patterns = {
   whitespace: /\s{1,999}/y,
   blanks: /[ \t]{1,999}/y,
   name: /[^=\r\n]{1,999}/y,
@@ -18,28 +18,28 @@ const pieces = {
 };
 
 /** Returns the position after all consecutive matches of the pattern. */
-function skip(piece: RegExp, text: string, from: number): number {
+function skip(pattern: RegExp, text: string, from: number): number {
   let at = from;
-  for (piece.lastIndex = from; piece.test(text);) at = piece.lastIndex;
+  for (pattern.lastIndex = from; pattern.test(text);) at = pattern.lastIndex;
   return at;
 }
 
 /** A quote is special only at the start of a value or right after another quoted part. It may span lines. */
 function endOfValue(text: string, from: number): number {
-  let at = skip(pieces.blanks, text, from);
+  let at = skip(patterns.blanks, text, from);
   while (text[at] === "'" || text[at] === '"') {
-    const closing = skip(text[at] === "'" ? pieces.singleQuoted : pieces.doubleQuoted, text, at + 1);
-    at = skip(pieces.blanks, text, closing + 1);
+    const closing = skip(text[at] === "'" ? patterns.singleQuoted : patterns.doubleQuoted, text, at + 1);
+    at = skip(patterns.blanks, text, closing + 1);
   }
-  return skip(pieces.restOfLine, text, at);
+  return skip(patterns.restOfLine, text, at);
 }
 
 function findLastValue(text: string, key: string): { written: string; from: number } | undefined {
   let last;
   for (let at = 0; at < text.length;) {
-    const start = skip(pieces.whitespace, text, at);
+    const start = skip(patterns.whitespace, text, at);
     const isComment = text[start] === "#" || text[start] === ";";
-    at = skip(isComment ? pieces.restOfLine : pieces.name, text, start);
+    at = skip(isComment ? patterns.restOfLine : patterns.name, text, start);
     if (text[at] !== "=") continue;
     const [name, from] = [text.slice(start, at).trim(), at + 1];
     at = endOfValue(text, from);

@@ -17,7 +17,7 @@ import type { ChangeBasis, RemovalPlan, SharedPlanners } from "../engine/model/w
 import { mapValues } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
 import { collectAnsibleCheck, collectGitStatus } from "./ansible-inventory/collect.ts";
-import { notesOnReturn, planInventoryReturn, withInventoryReturned } from "./ansible-inventory/plan-return.ts";
+import { inventoryReturnNotes, planInventoryReturn, withInventoryReturned } from "./ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { collectCaHolderArchives } from "./certificate-authority/collect.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
@@ -100,7 +100,7 @@ const sharedPlanners: SharedPlanners = {
   flannel: planFlannel,
   masterReturn: planReturn,
   inventoryReturn: planInventoryReturn,
-  inventoryNotes: notesOnReturn,
+  inventoryNotes: inventoryReturnNotes,
   returnParts: {
     hostsFile: planHostsRestore,
     etcdConf: planEtcdConfReturn,

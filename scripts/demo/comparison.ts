@@ -41,8 +41,10 @@ export function comparisonTable(before: MastersByPlace, after: MastersByPlace): 
   const rows = hosts.map((host) => [
     host,
     ...places.map((place) => {
-      const [was, is] = [before, after].map((state) => (state[place]?.includes(host) === true ? "yes" : "no"));
-      return was === is ? (is ?? "") : `${was} → ${is}`;
+      const [oldValue, newValue] = [before, after].map((state) =>
+        state[place]?.includes(host) === true ? "yes" : "no",
+      );
+      return oldValue === newValue ? (newValue ?? "") : `${oldValue} → ${newValue}`;
     }),
   ]);
   return alignedColumns([["", ...places], ...rows]).join("\n");

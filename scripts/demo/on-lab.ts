@@ -2,33 +2,39 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { type LabHosts, qualifiedName, workFolder } from "../../lab/cluster.ts";
-import { askKubectl } from "../../lab/health.ts";
+import { labKubectl } from "../../lab/health.ts";
 import { containerName, podman } from "../../lab/hosts.ts";
 import { labEnvironment, startLab as labUp } from "../../lab/lab.ts";
-import { type LoadResult, loadInWords, startLoad } from "../../lab/load.ts";
+import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { ownCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Failed } from "../../tools/command.ts";
-import { withCommandToGoOn } from "../../tools/first-run.ts";
+import { withResumeHint } from "../../tools/first-run.ts";
 import { demoSummary, patchBetween } from "../summary.ts";
 import { type MasterMentions, comparisonTable, mastersByPlace } from "./comparison.ts";
 import { PlanProgress } from "./passing.ts";
-import { type ProgramRun, runProgram, typedCommand } from "./program.ts";
-import { diagnosticsIn, interruptionIn, planPageIn, resourceRowIn, resourcesDueIn } from "./pulumi-output.ts";
+import { type ProgramRun, runProgram, displayCommand } from "./program.ts";
+import {
+  extractDiagnostics,
+  parseInterruption,
+  extractPlanPage,
+  parseResourceRow,
+  countPendingResources,
+} from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 
 /** @param through a remaining master, on which etcdctl is run */
-async function lookAtMentions(hosts: LabHosts, through: string): Promise<MasterMentions> {
-  const on = (host: string, script: string) => podman("exec", containerName(host), "sh", "-c", script);
+async function collectMentions(hosts: LabHosts, through: string): Promise<MasterMentions> {
+  const runOn = (host: string, script: string) => podman("exec", containerName(host), "sh", "-c", script);
   const balancers = Object.keys(hosts).filter((host) => host.startsWith("lb-"));
   const [members, endpoints, ...servers] = await Promise.all([
-    on(
+    runOn(
       through,
       "ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://$(hostname):2379 member list",
     ),
-    askKubectl(["get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[0].addresses[*].ip}"]),
-    ...balancers.map((host) => on(host, "grep -E '^ +server ' /etc/haproxy/haproxy.cfg || true")),
+    labKubectl(["get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[0].addresses[*].ip}"]),
+    ...balancers.map((host) => runOn(host, "grep -E '^ +server ' /etc/haproxy/haproxy.cfg || true")),
   ]);
   return {
     members,
@@ -41,21 +47,21 @@ async function lookAtMentions(hosts: LabHosts, through: string): Promise<MasterM
 const [leavingHost, nextHost, stayingHost] = ["master-3", "master-2", "master-0"];
 const log = join(workFolder, "demo.log");
 const relativePath = (path: string): string => relative(process.cwd(), path);
-const labSettings = 'eval "$(npm run -s lab -- env)"';
+const labEnvCommand = 'eval "$(npm run -s lab -- env)"';
 
 const appendToLog = (text: string): void => appendFileSync(log, text);
 
 /** @throws Failed with the program's error output */
-function requireSuccess(ran: ProgramRun): ProgramRun {
-  if (ran.code === 0) return ran;
+function requireSuccess(result: ProgramRun): ProgramRun {
+  if (result.code === 0) return result;
   throw new Failed(`
-${diagnosticsIn(ran.output) || ran.output.trimEnd()}
+${extractDiagnostics(result.output) || result.output.trimEnd()}
 
-\`${ran.command}\` ended with exit ${ran.code}. All that it said is in ${relativePath(log)}, and the lab is still up.
+\`${result.command}\` ended with exit ${result.code}. All that it said is in ${relativePath(log)}, and the lab is still up.
 
 # go on from there, once the cause is mended
-${labSettings}
-${typedCommand(["up"])}
+${labEnvCommand}
+${displayCommand(["up"])}
 
 # or begin again; nothing is built anew
 npm run demo`);
@@ -69,15 +75,15 @@ function deleteLine(master: string): string {
   return patchBetween("Pulumi.lab.yaml", config, readFileSync(stackFiles.config, "utf8")).replace(/^[^]*?\n@@.*\n/, "");
 }
 
-function requestsInWords(seen: LoadResult): string {
-  const { requests } = seen;
-  const failed = seen.failed.map((line) => escapeControls(line));
-  appendToLog(`\n== requests through both load balancers\n${[loadInWords(seen), ...failed].join("\n")}\n`);
+function summarizeLoadResult(loadResult: LoadResult): string {
+  const { requests } = loadResult;
+  const failed = loadResult.failed.map((line) => escapeControls(line));
+  appendToLog(`\n== requests through both load balancers\n${[describeLoad(loadResult), ...failed].join("\n")}\n`);
   const first = failed.length === 0 ? "" : `\nthe first: ${failed[0] ?? ""}; all are in ${relativePath(log)}`;
   return `requests lost: ${failed.length} of ${requests.toLocaleString("en")}${first}`;
 }
 
-const commandsToTry = `${labSettings}
+const commandsToTry = `${labEnvCommand}
 
 # look at a host; without a command you get a shell
 npm run lab -- ssh ${stayingHost} oc get nodes
@@ -88,60 +94,60 @@ ${ownCommand("restore", "--host", qualifiedName(stayingHost), "--list", "--skip-
 
 # may the next one go? It is not safe, and the preview says why
 sed -i --follow-symlinks /${nextHost}/d Pulumi.lab.yaml
-${typedCommand(["preview"])}
+${displayCommand(["preview"])}
 `;
 
 export async function runLabDemo(): Promise<number> {
   const hosts = await labUp({ masters: 4, etcd: "3.2" }).catch((error: unknown) => {
-    throw withCommandToGoOn(error);
+    throw withResumeHint(error);
   });
   const env = await labEnvironment();
   writeFileSync(log, "");
   const took: Record<string, string> = {};
-  const run = async (what: string, words: readonly string[], heard?: (line: string) => void): Promise<string> => {
-    const ran = await runProgram(words, { env, log, heard });
-    took[what] = ran.took;
-    return requireSuccess(ran).output;
+  const run = async (label: string, args: readonly string[], heard?: (line: string) => void): Promise<string> => {
+    const result = await runProgram(args, { env, log, heard });
+    took[label] = result.took;
+    return requireSuccess(result).output;
   };
   const up = ["up", "--yes", "--skip-preview"];
-  const inDetail = ["preview", "--diff"];
+  const previewArgs = ["preview", "--diff"];
 
   printTitle(`The cluster: ${Object.keys(hosts).join(", ")}`);
   await run("stack", ["stack", "init", "lab"]);
-  print(`$ ${typedCommand(up)}\n`);
-  print(`${diagnosticsIn(await run("adopt", up))}\n`);
-  const before = await lookAtMentions(hosts, stayingHost);
+  print(`$ ${displayCommand(up)}\n`);
+  print(`${extractDiagnostics(await run("adopt", up))}\n`);
+  const before = await collectMentions(hosts, stayingHost);
 
   printTitle("One line of Pulumi.lab.yaml is deleted");
   print(deleteLine(leavingHost));
 
   printTitle("What that will do");
-  print(`$ ${typedCommand(inDetail)}\n`);
-  const previewed = await run("preview", inDetail);
-  const page = planPageIn(previewed);
+  print(`$ ${displayCommand(previewArgs)}\n`);
+  const previewed = await run("preview", previewArgs);
+  const page = extractPlanPage(previewed);
   print(`${page}\n\n    (its files and commands are in ${relativePath(log)})\n`);
 
   printTitle("It is done, while clients ask the API through both load balancers");
-  print(`$ ${typedCommand(up)}\n`);
+  print(`$ ${displayCommand(up)}\n`);
   const load = await startLoad(
     Object.entries(hosts).flatMap(([host, address]) => (host.startsWith("lb-") ? [address] : [])),
     { fresh: 200, kept: 160, reads: 1000, watches: true },
   );
-  const passing = new PlanProgress(page, resourcesDueIn(previewed), print);
+  const progress = new PlanProgress(page, countPendingResources(previewed), print);
   const retired = run("decommission", up, (line) => {
-    const row = resourceRowIn(line);
-    if (row !== undefined) passing.take(row);
-    const interruption = interruptionIn(line);
-    if (interruption !== undefined) passing.say(interruption);
+    const row = parseResourceRow(line);
+    if (row !== undefined) progress.take(row);
+    const interruption = parseInterruption(line);
+    if (interruption !== undefined) progress.say(interruption);
   });
   await retired.catch(() => undefined);
-  passing.stop();
-  const seen = await load.stop();
-  const requests = requestsInWords(seen);
-  print(`\n${diagnosticsIn(await retired)}\n`);
+  progress.stop();
+  const loadResult = await load.stop();
+  const requests = summarizeLoadResult(loadResult);
+  print(`\n${extractDiagnostics(await retired)}\n`);
   await run("history", ["stack", "history"]);
 
-  const after = await lookAtMentions(hosts, stayingHost);
+  const after = await collectMentions(hosts, stayingHost);
   printTitle("Who is where, before → after");
   print(`${comparisonTable(mastersByPlace(before, hosts), mastersByPlace(after, hosts))}\n\n${requests}\n`);
   const state = join(stackFiles.state, ".pulumi/stacks/openshift-masters/lab.json");
@@ -149,5 +155,5 @@ export async function runLabDemo(): Promise<number> {
 
   printTitle("The lab is still up: three things to try");
   print(`${commandsToTry}\nAll that was said is in ${relativePath(log)}. To remove the lab: npm run lab -- down\n`);
-  return seen.failed.length === 0 ? 0 : 1;
+  return loadResult.failed.length === 0 ? 0 : 1;
 }

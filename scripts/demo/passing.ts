@@ -3,7 +3,7 @@ import { formatDuration } from "../../providers/formats/text/duration.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 
 /** Matches a plan line such as `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s`. */
-const estimated = /^( +\d+ .*?)( +\d+ (?:s|min))$/;
+const planLinePattern = /^( +\d+ .*?)( +\d+ (?:s|min))$/;
 
 interface PlanPart {
   readonly text: string;
@@ -17,9 +17,9 @@ export class PlanProgress {
   readonly #width: number;
   readonly #write: (text: string) => unknown;
   /** The parts that have started and whose lines are not complete yet, in the order in which they started. */
-  readonly #begun = new Set<PlanPart>();
+  readonly #started = new Set<PlanPart>();
   /** The part whose line is printed but still lacks its duration. */
-  #now: PlanPart | undefined;
+  #current: PlanPart | undefined;
 
   /**
    * @param page the text of the plan
@@ -28,10 +28,10 @@ export class PlanProgress {
   constructor(page: string, due: ReadonlyMap<string, number>, write: (text: string) => unknown) {
     const lines = page.split("\n");
     const texts = lines.flatMap((line, at) => {
-      const [, text] = estimated.exec(line) ?? [];
+      const [, text] = planLinePattern.exec(line) ?? [];
       return text === undefined ? [] : [/^ {20}/.test(lines[at + 1] ?? "") ? `${text} …` : text];
     });
-    this.#width = Math.max(0, ...lines.filter((line) => estimated.test(line)).map(({ length }) => length));
+    this.#width = Math.max(0, ...lines.filter((line) => planLinePattern.test(line)).map(({ length }) => length));
     this.#parts = new Map(
       [...due].map(([type, left], at) => [type, { text: texts[at] ?? `    ${type}`, left, seconds: 0 }]),
     );
@@ -42,39 +42,39 @@ export class PlanProgress {
   take({ type, isDone, seconds }: ResourceRow): void {
     const part = this.#parts.get(type);
     if (part === undefined || part.left === 0) return;
-    this.#begun.add(part);
+    this.#started.add(part);
     if (isDone) {
       part.seconds += seconds;
       part.left -= 1;
     }
-    this.#tell();
+    this.#flush();
   }
 
   /** Prints an unrelated message. The line of the running part is printed again when that part continues. */
   say(text: string): void {
-    if (this.#now !== undefined) this.#end("…");
+    if (this.#current !== undefined) this.#finishLine("…");
     this.#write(`    ${text}\n`);
   }
 
   /** Call this after the run has finished. A part that is still running is marked as not done. */
   stop(): void {
-    if (this.#now !== undefined) this.#tell("not done");
+    if (this.#current !== undefined) this.#flush("not done");
   }
 
   /** @param fallback the text that completes the line of a running part; if undefined, that line stays open */
-  #tell(instead?: string): void {
-    for (const part of this.#begun) {
-      if (part !== this.#now) this.#write(part.text);
-      this.#now = part;
-      const how = part.left === 0 ? formatDuration(part.seconds, "estimate") : instead;
-      if (how === undefined) return;
-      this.#begun.delete(part);
-      this.#end(how);
+  #flush(fallback?: string): void {
+    for (const part of this.#started) {
+      if (part !== this.#current) this.#write(part.text);
+      this.#current = part;
+      const status = part.left === 0 ? formatDuration(part.seconds, "estimate") : fallback;
+      if (status === undefined) return;
+      this.#started.delete(part);
+      this.#finishLine(status);
     }
   }
 
-  #end(how: string): void {
-    this.#write(`${how.padStart(Math.max(how.length + 1, this.#width - (this.#now?.text.length ?? 0)))}\n`);
-    this.#now = undefined;
+  #finishLine(status: string): void {
+    this.#write(`${status.padStart(Math.max(status.length + 1, this.#width - (this.#current?.text.length ?? 0)))}\n`);
+    this.#current = undefined;
   }
 }

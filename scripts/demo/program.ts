@@ -16,32 +16,32 @@ export interface ProgramRun {
 
 const root = join(import.meta.dirname, "../..");
 
-export const typedCommand = (words: readonly string[]): string => ownCommand("pulumi", ...words);
+export const displayCommand = (args: readonly string[]): string => ownCommand("pulumi", ...args);
 
 /** @param heard called with each line of output as it arrives */
 export async function runProgram(
-  words: readonly string[],
+  args: readonly string[],
   {
     env,
     log,
     heard,
   }: { env: Readonly<Record<string, string>>; log: string; heard: ((line: string) => void) | undefined },
 ): Promise<ProgramRun> {
-  const command = typedCommand(words);
+  const command = displayCommand(args);
   appendFileSync(log, `\n$ ${command}\n`);
   const started = Date.now();
   const script = ["--disable-warning=ExperimentalWarning", join(root, "commands/cli.ts")];
-  const child = spawn(process.execPath, [...script, ...words], {
+  const child = spawn(process.execPath, [...script, ...args], {
     cwd: root,
     env: { ...process.env, ...env, PULUMI_STACK: "lab" },
     stdio: ["ignore", "pipe", "pipe"],
   });
   // Signals are forwarded so that pulumi can finish its current step. A terminal already sends Ctrl-C to the child.
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-  const passOn = (signal: NodeJS.Signals): void => {
+  const forwardSignal = (signal: NodeJS.Signals): void => {
     if (signal !== "SIGINT" || !process.stdin.isTTY) child.kill(signal);
   };
-  for (const signal of signals) process.on(signal, passOn);
+  for (const signal of signals) process.on(signal, forwardSignal);
   let output = "";
   for (const stream of [child.stdout, child.stderr])
     createInterface(stream).on("line", (line) => {
@@ -55,6 +55,6 @@ export async function runProgram(
     );
     return { command, code, output, took: formatDuration((Date.now() - started) / 1000) };
   } finally {
-    for (const signal of signals) process.removeListener(signal, passOn);
+    for (const signal of signals) process.removeListener(signal, forwardSignal);
   }
 }

@@ -11,7 +11,7 @@ export interface ResourceRow {
 }
 
 /** Returns undefined unless the line reports that a resource is being created or updated, or has been. */
-export function resourceRowIn(line: string): ResourceRow | undefined {
+export function parseResourceRow(line: string): ResourceRow | undefined {
   const found = /^ \S+ +\S+\/openshift:(\w+) (\S+) (?:creat|updat)(ing|ed) \(([\d.]+)s\)/.exec(line);
   if (found === null) return undefined;
   const [, type = "", name = "", ending, seconds] = found;
@@ -19,11 +19,11 @@ export function resourceRowIn(line: string): ResourceRow | undefined {
 }
 
 /** Extracts the message that the program prints as soon as it is interrupted. Other messages come at the end. */
-export const interruptionIn = (line: string): string | undefined =>
+export const parseInterruption = (line: string): string | undefined =>
   /^ +pulumi:pulumi:Stack \S+ +(?:running )?(interrupted\. .*)$/.exec(line)?.[1];
 
 /** Counts the resources of each type that have work to do, in the order in which `preview --diff` lists them. */
-export function resourcesDueIn(preview: string): Map<string, number> {
+export function countPendingResources(preview: string): Map<string, number> {
   const due = new Map<string, number>();
   for (const [, type = ""] of preview.matchAll(/^ *\[(\w+)(?: [^\]]+)?\] to do, in this order:/gm))
     due.set(type, (due.get(type) ?? 0) + 1);
@@ -31,7 +31,7 @@ export function resourcesDueIn(preview: string): Map<string, number> {
 }
 
 /** Extracts the plan summary that `preview --diff` prints last, after all files and commands. */
-export function planPageIn(preview: string): string {
+export function extractPlanPage(preview: string): string {
   const lines = preview.split("\n");
   const end = lines.findIndex((line) => /^ {4}plan [\da-f-]+$/.test(line));
   const begin = lines.findLastIndex((line, at) => at < end && line.startsWith("[")) + 2;
@@ -42,7 +42,7 @@ export function planPageIn(preview: string): string {
 }
 
 /** Extracts the program's messages below `Diagnostics:`, without the resource names. */
-export function diagnosticsIn(output: string): string {
+export function extractDiagnostics(output: string): string {
   const [, printed = ""] = /^Diagnostics:\n([^]*?)(?:\n(?:Outputs|Resources|Duration):|$(?![^]))/m.exec(output) ?? [];
   return printed
     .replace(/^ {2}\S+ \(.*\):\n/gm, "")

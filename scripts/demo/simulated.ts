@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { text } from "node:stream/consumers";
-import { readableWords } from "../../commands/pulumi-words.ts";
+import { withDefaultOptions } from "../../commands/pulumi-words.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { ownCommand, programRoot } from "../../providers/formats/text/own-command.ts";
@@ -14,7 +14,7 @@ import { shortName } from "../../simulator/model/texts.ts";
 import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
 import { Failed } from "../../tools/command.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
-import { diagnosticsIn } from "./pulumi-output.ts";
+import { extractDiagnostics } from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 
 const passphrase = "demo";
@@ -56,34 +56,34 @@ class SimulatedDemo {
   }
 
   /** @returns the program's messages @throws Failed if the outcome is not the expected one */
-  async pulumi(words: readonly string[], { outcome = "succeeds", after, message }: Expectation = {}): Promise<string> {
+  async pulumi(args: readonly string[], { outcome = "succeeds", after, message }: Expectation = {}): Promise<string> {
     const { program, env } = await pulumiProgram();
-    const own = {
+    const stackEnv = {
       PULUMI_BACKEND_URL: this.project.backend,
       PULUMI_CONFIG_PASSPHRASE: passphrase,
       PULUMI_STACK: simulatedStack,
     };
-    const child = spawn(program, readableWords(words, message), {
+    const child = spawn(program, withDefaultOptions(args, message), {
       cwd: this.project.folder,
-      env: { ...env, ...own },
+      env: { ...env, ...stackEnv },
       stdio: ["ignore", "pipe", "pipe"],
     });
     this.project.orderKill(after === undefined || child.pid === undefined ? undefined : { pid: child.pid, after });
-    const ended = new Promise<number | null>((resolve, reject) => child.on("error", reject).on("exit", resolve));
-    const [stdout, stderr, code] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
-    const [command, output] = [`pulumi ${words.join(" ")}`, stdout + stderr];
+    const exited = new Promise<number | null>((resolve, reject) => child.on("error", reject).on("exit", resolve));
+    const [stdout, stderr, code] = await Promise.all([text(child.stdout), text(child.stderr), exited]);
+    const [command, output] = [`pulumi ${args.join(" ")}`, stdout + stderr];
     appendFileSync(this.log, `\n$ ${command}\n${output}`);
-    const seen = code === null ? "is killed" : code === 0 ? "succeeds" : "fails";
-    if (seen === outcome) return diagnosticsIn(output);
+    const actual = code === null ? "is killed" : code === 0 ? "succeeds" : "fails";
+    if (actual === outcome) return extractDiagnostics(output);
     throw new Failed(
-      `\`${command}\` ${seen}, which the demo did not expect. The full output is in ${this.log}.`,
+      `\`${command}\` ${actual}, which the demo did not expect. The full output is in ${this.log}.`,
       output,
     );
   }
 
-  async show(words: readonly string[], expectation?: Expectation): Promise<void> {
-    print(`$ pulumi ${words.join(" ")}\n`);
-    const page = await this.pulumi(words, expectation);
+  async show(args: readonly string[], expectation?: Expectation): Promise<void> {
+    print(`$ pulumi ${args.join(" ")}\n`);
+    const page = await this.pulumi(args, expectation);
     if (page !== "") print(`${page}\n`);
   }
 
@@ -98,7 +98,8 @@ class SimulatedDemo {
       inventory: cluster.inventoryGroup("masters"),
     };
     print("\n    The simulated cluster now:\n");
-    for (const [what, names] of Object.entries(rows)) print(`      ${what.padEnd(14)}${shortName(names.join(", "))}\n`);
+    for (const [label, names] of Object.entries(rows))
+      print(`      ${label.padEnd(14)}${shortName(names.join(", "))}\n`);
   }
 }
 
@@ -107,7 +108,7 @@ export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Pro
   await pulumiProgram();
   const demo = new SimulatedDemo(folder);
   const [third, fourth] = [site.master(2).name, site.master(3).name];
-  const shown = (path: string): string => relative(process.cwd(), path);
+  const displayPath = (path: string): string => relative(process.cwd(), path);
 
   printTitle("THE HOSTS ARE SIMULATED: 4 masters with etcd, 2 load balancers and 1 node");
   print("    Pulumi, the checks, the plans and the edited files are real. No host is contacted,\n");
@@ -142,8 +143,8 @@ export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Pro
   demo.showCluster();
 
   printTitle("Try it yourself, on the same simulated hosts");
-  print(`# edit ${shown(demo.project.configFile)}, then\nexport PULUMI_CONFIG_PASSPHRASE=${passphrase}\n`);
+  print(`# edit ${displayPath(demo.project.configFile)}, then\nexport PULUMI_CONFIG_PASSPHRASE=${passphrase}\n`);
   print(`${ownCommand("pulumi", "--cwd", relative(programRoot, folder), "preview", "--diff")}\n\n`);
-  print(`The full output is in ${shown(demo.log)}.\n`);
+  print(`The full output is in ${displayPath(demo.log)}.\n`);
   return 0;
 }

@@ -60,7 +60,7 @@ function processOf(file: string): string {
 }
 
 /** Estimates the run time. A file of simulation tests takes about as long as ten other files. */
-const workIn = (files: readonly string[]): number =>
+const estimateWork = (files: readonly string[]): number =>
   sumOf(files, (file) => (file.startsWith("tests/simulation/") ? 10 : 1));
 
 /** On other systems, skips the tests that run host scripts, because those scripts need GNU options and /proc. */
@@ -78,7 +78,7 @@ export async function runQuickTests(selection: TestSelection, verbose = false): 
   const path = process.env["PATH"];
   // The groups with the most work start first, so that no processor is idle at the end.
   const queue = [...groupBy(withoutLinuxOnly(selection.files), processOf)].sort(
-    ([, a], [, b]) => workIn(b) - workIn(a),
+    ([, a], [, b]) => estimateWork(b) - estimateWork(a),
   );
   const durations = new Map<string, number>();
   const results: GroupResult[] = [];

@@ -1,5 +1,5 @@
 /** The `Driver` that runs the product against the simulated cluster. It opens no connections and writes no files. */
-import { recordEndOn, recordOnMasters } from "../../providers/actions/apply-record-end.ts";
+import { recordEndWith, recordOnMasters } from "../../providers/actions/apply-record-end.ts";
 import type { AuditRecord, Driver, HostConnections } from "../../providers/engine/lifecycle/session.ts";
 import type { Step, Steps } from "../../providers/engine/model/step.ts";
 import type { Cluster } from "../model/cluster.ts";
@@ -7,7 +7,7 @@ import { etcdSteps } from "./etcd-steps.ts";
 import { fileSteps } from "./file-steps.ts";
 import { nodeSteps } from "./node-steps.ts";
 import { poolSteps } from "./pool-steps.ts";
-import { noAnswer, reachableAt, simulatedProbes } from "./probes.ts";
+import { sshTimeoutMessage, reachableAt, simulatedProbes } from "./probes.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
 const appendFinished = (scope: StepScope) => async (host: string, lines: readonly string[]) => {
@@ -22,7 +22,7 @@ const steps: SimulatedSteps<keyof Steps> = {
   ...nodeSteps,
   ...poolSteps,
   "record-cleanup": (scope, { lines }) => recordOnMasters(scope.context, lines, appendFinished(scope)),
-  "record-end": (scope, step) => recordEndOn(scope.context, step, appendFinished(scope)),
+  "record-end": (scope, step) => recordEndWith(scope.context, step, appendFinished(scope)),
 };
 
 /** `within` means that some of the step's effects have happened. `error` means that the step itself threw an error. */
@@ -35,7 +35,7 @@ export interface StepObserver {
   requireEngine(): void;
 }
 
-const nothing = (): void => undefined;
+const noop = (): void => undefined;
 const resolved = (): Promise<void> => Promise.resolve();
 
 /** These connections reject every script. A script that reaches them has bypassed the driver, which is a product bug. */
@@ -51,8 +51,8 @@ function simulatedConnections(cluster: Cluster): HostConnections {
       const isOpen = (logIn?.port ?? 22) === (cluster.machineAt(address)?.sshPort ?? 22);
       return { name, address: isOpen ? address : "", ask: refuse, run: refuse, stream: refuse, hold: refuse };
     },
-    guardBy: nothing,
-    rest: nothing,
+    guardBy: noop,
+    rest: noop,
     tellJournals: resolved,
     cut: resolved,
     close: resolved,
@@ -69,17 +69,17 @@ const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
     cluster.journal[run]?.steps.push({ resource, does, host });
     return work();
   },
-  prepare: nothing,
-  require: nothing,
+  prepare: noop,
+  require: noop,
   ended: (_resource, error) => {
     const entry = cluster.journal[run];
     if (entry !== undefined && error !== undefined) entry.hasFailed = true;
   },
-  leftBehind: nothing,
-  readBack: nothing,
-  booted: nothing,
-  interrupt: nothing,
-  end: nothing,
+  leftBehind: noop,
+  readBack: noop,
+  booted: noop,
+  interrupt: noop,
+  end: noop,
 });
 
 export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Driver => ({
@@ -109,10 +109,10 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
   },
   connect: () => simulatedConnections(cluster),
   lock: (hosts) => {
-    const silent = hosts.find(({ address }) => reachableAt(cluster, address) === undefined);
-    if (silent) return Promise.reject(new Error(noAnswer(silent.name)));
-    const prove = (): Promise<void> => resolved().then(() => observer.requireEngine());
-    return Promise.resolve({ freeFor: Infinity, prove, guard: () => undefined, release: nothing });
+    const unreachable = hosts.find(({ address }) => reachableAt(cluster, address) === undefined);
+    if (unreachable) return Promise.reject(new Error(sshTimeoutMessage(unreachable.name)));
+    const verify = (): Promise<void> => resolved().then(() => observer.requireEngine());
+    return Promise.resolve({ freeFor: Infinity, prove: verify, guard: () => undefined, release: noop });
   },
   openRecord: (_archive, run) => simulatedRecord(cluster, run),
 });

@@ -1,8 +1,8 @@
 /** Simulates the steps that change etcd, including the real steps' final safety checks and etcd's own errors. */
-import { judgeRemovalNow } from "../../providers/actions/etcd/apply-recheck.ts";
-import { objectionsOfMembers } from "../../providers/actions/etcd/join-refusals.ts";
+import { recheckRemoval } from "../../providers/actions/etcd/apply-recheck.ts";
+import { memberJoinRefusals } from "../../providers/actions/etcd/join-refusals.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
-import { losingMember } from "../../providers/engine/model/returns.ts";
+import { lostMemberRemoval } from "../../providers/engine/model/returns.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled } from "../model/machine.ts";
@@ -16,7 +16,7 @@ function requireLeader(cluster: Cluster, through: Machine): void {
 async function removeIfSafe(scope: StepScope, step: { host: string; member: string; of: string }): Promise<void> {
   const { cluster, context } = scope;
   if (!cluster.members.some(({ id }) => id === step.member)) return;
-  const { refusals } = await judgeRemovalNow(context, step.of);
+  const { refusals } = await recheckRemoval(context, step.of);
   if (refusals.length > 0) throw Refusal.ofAll("member-kept", refusals, `etcd member ${step.member} was not removed: `);
   requireLeader(cluster, scope.connect(step.host));
   // This mimics etcd's --strict-reconfig-check.
@@ -45,7 +45,7 @@ export const etcdSteps: SimulatedSteps<
   "remove-member": removeIfSafe,
   "remove-lost-member": ({ cluster, context, checkpoint }, step) =>
     removeIfSafe(
-      new StepScope(cluster, { ...context, change: losingMember(step.of, context.change) }, checkpoint),
+      new StepScope(cluster, { ...context, change: lostMemberRemoval(step.of, context.change) }, checkpoint),
       step,
     ),
   "set-aside-data": (scope, { host }) => {
@@ -59,7 +59,7 @@ export const etcdSteps: SimulatedSteps<
     const machine = scope.connect(host);
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
       const { world, change } = await context.session.look(context.change);
-      const refusals = objectionsOfMembers(host, world, change);
+      const refusals = memberJoinRefusals(host, world, change);
       if (refusals.length > 0) throw Refusal.ofAll("join-unsafe", refusals, `${host} was not added to etcd: `);
       cluster.setManifest(machine, "etcd.yaml", "enabled");
       scope.checkpoint();
@@ -71,7 +71,7 @@ export const etcdSteps: SimulatedSteps<
     cluster.setManifest(machine, "etcd.yaml", "enabled");
     if (cluster.voters.includes(machine)) return;
     const isReused = machine.etcdData === undefined && memberOfHost(host, context.change, cluster.members)?.started;
-    const why = isReused === true ? "member has already been bootstrapped" : "nothing listens on port 2379";
-    throw new Error(`the etcd member of ${host} does not start (${why}); \`etcd: false\` takes it out again`);
+    const reason = isReused === true ? "member has already been bootstrapped" : "nothing listens on port 2379";
+    throw new Error(`the etcd member of ${host} does not start (${reason}); \`etcd: false\` takes it out again`);
   },
 };

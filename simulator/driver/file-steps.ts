@@ -5,7 +5,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
-import type { ClusterProof } from "../../providers/engine/pages/end-page.ts";
+import type { ClusterVerification } from "../../providers/engine/pages/end-page.ts";
 import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
@@ -14,7 +14,7 @@ import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, take
 import type { Archive } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";
-import { credentialFactsOn, noAnswer, reachableAt } from "./probes.ts";
+import { credentialFactsOn, sshTimeoutMessage, reachableAt } from "./probes.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
 function backUpHost(scope: StepScope, host: string, kind: BackupKind, set = scope.context.session.set): BackupRecord {
@@ -97,7 +97,7 @@ export const fileSteps: SimulatedSteps<
   "commit-inventory": ({ cluster: { inventory } }) => (inventory.committed = inventory.text),
   "move-host-vars": notSimulated,
   "restore-host-vars": notSimulated,
-  "prove-cluster": ({ cluster }): ClusterProof => ({
+  "prove-cluster": ({ cluster }): ClusterVerification => ({
     troubles: cluster.nodes.filter((node) => !cluster.isReady(node)).map(({ name }) => `the Node ${name} is not Ready`),
   }),
   report: (scope, { host, findings, notSwept, gone, destroyed, as }) => {
@@ -109,7 +109,7 @@ export const fileSteps: SimulatedSteps<
       at: new Date(scope.cluster.now * 1000).toISOString(),
       findings,
       notSwept,
-      seen: gone === undefined && seen ? seen : { unreachable: gone ?? noAnswer(host) },
+      seen: gone === undefined && seen ? seen : { unreachable: gone ?? sshTimeoutMessage(host) },
       backupDirectory,
       destroyed: destroyed === true,
       as,

@@ -1,5 +1,5 @@
 /** Simulates the steps that change Nodes, their pods, and the services on a host. */
-import { infrastructureOf, workloadKey } from "../../providers/actions/drain/capacity.ts";
+import { infraWorkloadOf, workloadKey } from "../../providers/actions/drain/capacity.ts";
 import { namespacedName } from "../../providers/actions/drain/dry-run.ts";
 import { planEgressRestore } from "../../providers/actions/remembered-egress.ts";
 import { controllerKey } from "../../providers/cluster/api/facts.ts";
@@ -16,14 +16,14 @@ import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 function drain(scope: StepScope, step: Step<"drain" | "drain-node">): void {
   const node = scope.node(step);
   node.unschedulable = true;
-  const left = evictPods(scope.cluster, node.name).filter((pod) => !step.pinned.includes(controllerKey(pod)));
-  if (left.length === 0) return;
+  const remaining = evictPods(scope.cluster, node.name).filter((pod) => !step.pinned.includes(controllerKey(pod)));
+  if (remaining.length === 0) return;
   scope.cluster.tick(step.timeout);
-  throw new Error(`draining ${step.node} is blocked; still there: ${left.map(namespacedName).join(", ")}`);
+  throw new Error(`draining ${step.node} is blocked; still there: ${remaining.map(namespacedName).join(", ")}`);
 }
 
 /** Returns the labels or taints that result from applying the `oc` commands with this verb. */
-function withMarks(marks: readonly string[], commands: readonly (readonly string[])[], verb: string): string[] {
+function applyMarkCommands(marks: readonly string[], commands: readonly (readonly string[])[], verb: string): string[] {
   const given = commands
     .filter((words) => words.includes(verb))
     .flatMap((words) => words.filter((word) => /^\w.*=/.test(word)));
@@ -61,7 +61,7 @@ export const nodeSteps: SimulatedSteps<
   // A controller deletes its pending pods first, and the real step never scales down further than that.
   scale: ({ cluster }, { workload }) => {
     cluster.pods = cluster.pods.filter(
-      (pod) => pod.node !== "" || workloadKey(infrastructureOf(pod)) !== workloadKey(workload),
+      (pod) => pod.node !== "" || workloadKey(infraWorkloadOf(pod)) !== workloadKey(workload),
     );
   },
   "delete-node": (scope, step) => {
@@ -73,7 +73,10 @@ export const nodeSteps: SimulatedSteps<
   "restore-node": (scope, step) => {
     const node = scope.node(step);
     const { labels, taints } = node.marks;
-    node.marks = { labels: withMarks(labels, step.first, "label"), taints: withMarks(taints, step.first, "taint") };
+    node.marks = {
+      labels: applyMarkCommands(labels, step.first, "label"),
+      taints: applyMarkCommands(taints, step.first, "taint"),
+    };
     scope.checkpoint();
     requireNetwork(scope, step.sdn);
     if (!scope.cluster.isReady(node)) throw new Error(`the Node ${step.node} does not become Ready`);

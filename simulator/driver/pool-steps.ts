@@ -5,8 +5,8 @@ import {
   canSetState,
   isRowOf,
   isServerUp,
-  serviceEdits,
-  switchableLines,
+  serverStateEdits,
+  toggleableApiLines,
 } from "../../providers/cluster/haproxy/server-state.ts";
 import { stayingMasters } from "../../providers/engine/model/change-hosts.ts";
 import { acknowledgedSections, identityAtBalancer } from "../../providers/engine/model/pools.ts";
@@ -24,10 +24,10 @@ function setInService(scope: StepScope, balancer: string, master: string, inServ
   const machine = scope.connect(balancer);
   const facts = balancerFactsOf(scope.cluster, machine);
   const identity = identityAtBalancer(facts, master, change);
-  const lone = inService ? [] : acknowledgedSections(facts, identity, change);
-  const lines = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
+  const loneSections = inService ? [] : acknowledgedSections(facts, identity, change);
+  const lines = toggleableApiLines(facts.config, identity).filter(({ section }) => !loneSections.includes(section));
   if (lines.length === 0 || machine.haproxy === undefined) return;
-  const edits = serviceEdits(balancer, facts, identity, !inService, lone);
+  const edits = serverStateEdits(balancer, facts, identity, !inService, loneSections);
   if (canSetState(facts) && (!inService || edits.length === 0)) {
     const others = machine.haproxy.maintenance.filter((address) => !identity.addresses.includes(address));
     machine.haproxy.maintenance = inService ? others : [...others, ...identity.addresses];

@@ -3,8 +3,8 @@ import type { CredentialFacts } from "../../providers/cluster/credentials/facts.
 import type { Credential } from "../../providers/cluster/credentials/table.ts";
 import type { SurveyedMember } from "../../providers/cluster/etcd/member-survey.ts";
 import { findManagerComment } from "../../providers/cluster/host/hosts-file.ts";
-import { mostCopies } from "../../providers/cluster/host/kept-copies.ts";
-import { linesNaming } from "../../providers/cluster/host/patterns.ts";
+import { maxCopiesPerFile } from "../../providers/cluster/host/kept-copies.ts";
+import { findMatchingLines } from "../../providers/cluster/host/patterns.ts";
 import { type InventoryFacts, type InventoryFileFacts, withGitFacts } from "../../providers/cluster/inventory/facts.ts";
 import type { FileMention, SearchedHost } from "../../providers/cluster/leftovers/host-files.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -17,7 +17,7 @@ import type {
   StoredFile,
 } from "../../providers/engine/lifecycle/probes.ts";
 import { nodeNameOf, nodeNames } from "../../providers/engine/model/identity.ts";
-import { backupRunIn } from "../../providers/formats/backup-names.ts";
+import { parseBackupSet } from "../../providers/formats/backup-names.ts";
 import { mapValues, memoizeRecent } from "../../providers/formats/collections.ts";
 import { type Unknown, type Unreachable, isReachable } from "../../providers/formats/facts.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
@@ -39,7 +39,7 @@ import { type Machine, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
 
-export const noAnswer = (name: string): string => `${name}: Timed out while waiting for handshake`;
+export const sshTimeoutMessage = (name: string): string => `${name}: Timed out while waiting for handshake`;
 
 /** Returns the machine at an address, if it is powered on and accepts SSH. */
 export function reachableAt(cluster: Cluster, address: string): Machine | undefined {
@@ -51,7 +51,7 @@ type Host = Pick<RemoteHost, "name" | "address">;
 
 function onHost<T>(cluster: Cluster, host: Host, read: (machine: Machine) => T): Promise<T | Unreachable> {
   const machine = reachableAt(cluster, host.address);
-  return Promise.resolve(machine === undefined ? { unreachable: noAnswer(host.name) } : read(machine));
+  return Promise.resolve(machine === undefined ? { unreachable: sshTimeoutMessage(host.name) } : read(machine));
 }
 
 async function orUnknown<T extends object>(answer: Promise<T | Unreachable>): Promise<T | Unknown> {
@@ -67,7 +67,7 @@ const throughApi = <T>(cluster: Cluster, host: Host, read: () => T): Promise<T |
 const mentionsOn = ({ files }: Machine, retiring: readonly SearchedHost[]): FileMention[] =>
   Object.entries(hostsFilePath in files ? files : {}).flatMap(([path, { text }]) =>
     retiring.flatMap(({ name, words }) => {
-      const lines = linesNaming(text, path === hostsFilePath ? words.short : words.whole);
+      const lines = findMatchingLines(text, path === hostsFilePath ? words.short : words.whole);
       return lines.length === 0 ? [] : [{ leaving: name, path, lines }];
     }),
   );
@@ -104,8 +104,8 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       onHost(cluster, host, ({ keptCopies }) => {
         const textsOf = (path: string): string[] =>
           [...new Set(keptCopies.filter((copy) => copy.path === path).map(({ text }) => text))]
-            .filter((text) => linesNaming(text, pattern).length > 0)
-            .slice(0, mostCopies);
+            .filter((text) => findMatchingLines(text, pattern).length > 0)
+            .slice(0, maxCopiesPerFile);
         return { texts: Object.fromEntries(paths.map((path) => [path, textsOf(path)])) };
       }),
     ),
@@ -227,19 +227,19 @@ const parsedInventory = memoizeRecent(256, (key) => {
   return new InventoryTexts([{ path, text: key.slice(path.length + 1) }]);
 });
 
-const factsOfFile = (file: InventoryFileFacts): InventoryFacts => ({
+const inventoryFactsFor = (file: InventoryFileFacts): InventoryFacts => ({
   texts: new InventoryTexts([file], parsedInventory(`${file.path}\n${file.text}`)),
 });
 
 /** The simulated inventory is always a single file, at whatever path is configured. */
 const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
-  inventory: (_machine, path) => Promise.resolve(factsOfFile(fileFacts(path, inventory.text))),
+  inventory: (_machine, path) => Promise.resolve(inventoryFactsFor(fileFacts(path, inventory.text))),
   inventoryCopies: (_machine, facts) => {
     const [file] = facts.texts.files;
     const former = inventory.keptCopies
-      .slice(0, mostCopies)
+      .slice(0, maxCopiesPerFile)
       .map(({ path, run, text }) => fileFacts(`${path}.before-${run}.cfg`, text));
-    return Promise.resolve(file === undefined ? facts : factsOfFile({ ...file, former }));
+    return Promise.resolve(file === undefined ? facts : inventoryFactsFor({ ...file, former }));
   },
   git: (facts) => {
     const { committed, text } = inventory;
@@ -254,7 +254,7 @@ const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
 function localProbes(cluster: Cluster): LocalProbes {
   const exists = (file: StoredFile): boolean => cluster.archives.some(({ archive }) => archive === file.archive);
   const orLater = <T extends StoredFile>(file: T, isOfKind: (other: Archive) => boolean) => {
-    const later = cluster.archives.find((other) => isOfKind(other) && other.set > backupRunIn(file.archive));
+    const later = cluster.archives.find((other) => isOfKind(other) && other.set > parseBackupSet(file.archive));
     return Promise.resolve(exists(file) || later === undefined ? file : { ...file, ...backupRecordOf(later) });
   };
   return {

@@ -9,7 +9,7 @@ import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, textOf } from "../model/machine.ts";
 import type { Node } from "../model/workloads.ts";
-import { noAnswer, reachableAt } from "./probes.ts";
+import { sshTimeoutMessage, reachableAt } from "./probes.ts";
 
 export class StepScope {
   readonly cluster: Cluster;
@@ -27,7 +27,7 @@ export class StepScope {
   connect(host: string): Machine {
     const machine = reachableAt(this.cluster, remoteHostOf(this.context, host).address);
     if (machine) return machine;
-    throw new RemoteError({ host, what: "connecting", outcome: "not-done", seen: noAnswer(host) });
+    throw new RemoteError({ host, what: "connecting", outcome: "not-done", seen: sshTimeoutMessage(host) });
   }
 
   /** @throws Error if the API of that master is not ready */

@@ -1,12 +1,12 @@
 /** Checks invariant 6: an administrator who only follows the advice in refusals reaches a change that is accepted. */
 import type { Refusal } from "../../providers/formats/text/refusal.ts";
-import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
+import { type HostList, type StackConfig, hostLists, hostEntriesOf } from "../config.ts";
 import { setPower } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
 import type { Stack } from "../stack.ts";
 import type { Violation } from "./violation.ts";
 
-export interface Move {
+export interface AdvisedAction {
   readonly label: string;
   apply(stack: Stack): void;
 }
@@ -19,23 +19,23 @@ interface RefusedRun {
 }
 
 const listOf = (config: StackConfig, name: string): HostList | undefined =>
-  hostLists.find((list) => name in linesOf(config, list));
+  hostLists.find((list) => name in hostEntriesOf(config, list));
 
-const move = (what: string, name: string, apply: (stack: Stack) => unknown): Move => ({
+const action = (what: string, name: string, apply: (stack: Stack) => unknown): AdvisedAction => ({
   label: `${what} ${shortName(name)}`,
   apply,
 });
 
-function revertLine({ accepted }: RefusedRun, name: string): Move {
+function revertEntry({ accepted }: RefusedRun, name: string): AdvisedAction {
   const list = listOf(accepted, name);
-  return move("postpone the change of", name, (stack) => {
+  return action("postpone the change of", name, (stack) => {
     stack.deleteLine(name);
-    if (list !== undefined) stack.putLine(name, linesOf(accepted, list)[name], list);
+    if (list !== undefined) stack.putLine(name, hostEntriesOf(accepted, list)[name], list);
   });
 }
 
 /** Declares the host with the entry that the refusal quotes, or else with its previous entry. */
-function declare(situation: RefusedRun, name: string): Move | undefined {
+function declareHost(situation: RefusedRun, name: string): AdvisedAction | undefined {
   const { stack, accepted, message } = situation;
   const address = new RegExp(`\`${name}: \\{ address: ([\\d.]+) \\}`).exec(message)?.[1];
   if (address !== undefined) {
@@ -44,56 +44,58 @@ function declare(situation: RefusedRun, name: string): Move | undefined {
       : message.includes("openshift-masters:nodes")
         ? "nodes"
         : "masters";
-    return move("declare", name, (trial) => trial.deleteLine(name).putLine(name, { address }, list));
+    return action("declare", name, (trial) => trial.deleteLine(name).putLine(name, { address }, list));
   }
-  if (listOf(accepted, name) !== undefined) return revertLine(situation, name);
+  if (listOf(accepted, name) !== undefined) return revertEntry(situation, name);
   const isNew = listOf(stack.config, name) === undefined && stack.cluster.findMachine(name) !== undefined;
-  return isNew ? move("declare", name, (trial) => trial.putLine(name)) : undefined;
+  return isNew ? action("declare", name, (trial) => trial.putLine(name)) : undefined;
 }
 
 /** Maps the wording of a refusal to the action that it advises for each host that it mentions. */
-const advice: readonly (readonly [says: RegExp, moveFor: (situation: RefusedRun, name: string) => Move | undefined])[] =
+const advice: readonly (readonly [
+  says: RegExp,
+  moveFor: (situation: RefusedRun, name: string) => AdvisedAction | undefined,
+])[] = [
   [
-    [
-      /cannot be reached|could not be asked|make it answer/,
-      (_situation, name) =>
-        move("repair", name, ({ cluster }) => {
-          const machine = cluster.findMachine(name);
-          if (machine) setPower(cluster, Object.assign(machine, { ssh: true }), true);
-        }),
-    ],
-    [
-      /power it off, delete the line/,
-      ({ message }, name) =>
-        message.includes(`host-gone:${name}`)
-          ? move("power off, and delete the line of", name, (trial) => {
-              setPower(trial.cluster, trial.cluster.machine(name), false);
-              trial.deleteLine(name);
-            })
-          : undefined,
-    ],
-    [/[Pp]ut .*back|declare (?:it|them|that)/, declare],
-    [
-      /[Tt]ake (?:its line|that line|out the line)|delet(?:e|ing) (?:its|the|that) line/,
-      (_situation, name) => move("delete the line of", name, (stack) => stack.deleteLine(name)),
-    ],
-    [
-      /`etcd: false`/,
-      ({ stack }, name) => {
-        const line = stack.config.masters[name];
-        const toggled = line?.etcd === false ? { address: line.address } : { ...line, etcd: false };
-        return line && move("change `etcd: false` of", name, (trial) => trial.putLine(name, toggled, "masters"));
-      },
-    ],
-    [/[Dd]o one|one at a time|one change|two changes|one after the other/, revertLine],
-    [/`(?:pulumi )?destroy`/, () => move("destroy", "the stack", (stack) => stack.restoreState())],
-  ];
+    /cannot be reached|could not be asked|make it answer/,
+    (_situation, name) =>
+      action("repair", name, ({ cluster }) => {
+        const machine = cluster.findMachine(name);
+        if (machine) setPower(cluster, Object.assign(machine, { ssh: true }), true);
+      }),
+  ],
+  [
+    /power it off, delete the line/,
+    ({ message }, name) =>
+      message.includes(`host-gone:${name}`)
+        ? action("power off, and delete the line of", name, (trial) => {
+            setPower(trial.cluster, trial.cluster.machine(name), false);
+            trial.deleteLine(name);
+          })
+        : undefined,
+  ],
+  [/[Pp]ut .*back|declare (?:it|them|that)/, declareHost],
+  [
+    /[Tt]ake (?:its line|that line|out the line)|delet(?:e|ing) (?:its|the|that) line/,
+    (_situation, name) => action("delete the line of", name, (stack) => stack.deleteLine(name)),
+  ],
+  [
+    /`etcd: false`/,
+    ({ stack }, name) => {
+      const line = stack.config.masters[name];
+      const toggled = line?.etcd === false ? { address: line.address } : { ...line, etcd: false };
+      return line && action("change `etcd: false` of", name, (trial) => trial.putLine(name, toggled, "masters"));
+    },
+  ],
+  [/[Dd]o one|one at a time|one change|two changes|one after the other/, revertEntry],
+  [/`(?:pulumi )?destroy`/, () => action("destroy", "the stack", (stack) => stack.restoreState())],
+];
 
 /** Refusals are meant to be fixed in order, so this uses the advice of only the first, but the risks of all. */
-function movesFor(stack: Stack, accepted: StackConfig, reasons: readonly Refusal[]): Move[] {
+function advisedActions(stack: Stack, accepted: StackConfig, reasons: readonly Refusal[]): AdvisedAction[] {
   const risks = reasons.flatMap((reason) => reason.risks).filter((risk) => !stack.config.acknowledge.includes(risk));
   const message = reasons[0]?.message ?? "";
-  const named = [...new Set(message.match(/[\w-]+\.example\.com/g))];
+  const mentionedHosts = [...new Set(message.match(/[\w-]+\.example\.com/g))];
   const accept = (trial: Stack): void => {
     trial.acknowledge(...trial.config.acknowledge, ...new Set(risks));
     // The refusal says that `host-gone` is for a machine that is permanently off, so power it off.
@@ -101,45 +103,51 @@ function movesFor(stack: Stack, accepted: StackConfig, reasons: readonly Refusal
       if (!machine.ssh && risks.includes(`host-gone:${machine.name}`)) setPower(trial.cluster, machine, false);
   };
   return [
-    ...(risks.length > 0 ? [move("acknowledge", [...new Set(risks)].join(", "), accept)] : []),
-    ...advice.flatMap(([says, moveFor]) =>
-      says.test(message) ? named.flatMap((name) => moveFor({ stack, accepted, message }, name) ?? []) : [],
+    ...(risks.length > 0 ? [action("acknowledge", [...new Set(risks)].join(", "), accept)] : []),
+    ...advice.flatMap(([pattern, actionFor]) =>
+      pattern.test(message)
+        ? mentionedHosts.flatMap((name) => actionFor({ stack, accepted, message }, name) ?? [])
+        : [],
     ),
   ];
 }
 
 /** Serializes everything that a move can change, ignoring the order of the configuration's entries. */
 function fingerprint({ config, state, cluster }: Stack): string {
-  const lines = hostLists.map((list) => Object.entries(linesOf(config, list)).sort());
-  const silent = cluster.machines.filter(({ powered, ssh }) => !powered || !ssh).map(({ address }) => address);
-  return JSON.stringify([lines, config.acknowledge.toSorted(), silent, state.settings === undefined]);
+  const lines = hostLists.map((list) => Object.entries(hostEntriesOf(config, list)).sort());
+  const unreachable = cluster.machines.filter(({ powered, ssh }) => !powered || !ssh).map(({ address }) => address);
+  return JSON.stringify([lines, config.acknowledge.toSorted(), unreachable, state.settings === undefined]);
 }
 
 /** If the search needs more trials than this, its result is "undecided". */
-const mostTrials = 30;
+const maxTrials = 30;
 
-export type WayOut =
-  | { readonly moves: readonly Move[] }
+export type AdviceOutcome =
+  | { readonly moves: readonly AdvisedAction[] }
   /** Some advice cannot be simulated, such as running a playbook. */
   | { readonly undecided: true }
   | { readonly violation: Violation };
 
 /** Tries all sequences of advised actions, breadth-first, until Preflight accepts the change. */
-export async function findWayOut(start: Stack, accepted: StackConfig, reasons: readonly Refusal[]): Promise<WayOut> {
+export async function followAdvice(
+  start: Stack,
+  accepted: StackConfig,
+  reasons: readonly Refusal[],
+): Promise<AdviceOutcome> {
   const seen = new Set([fingerprint(start)]);
-  const queue = [{ stack: start, reasons, moves: [] as readonly Move[] }];
+  const queue = [{ stack: start, reasons, moves: [] as readonly AdvisedAction[] }];
   const codes = new Set<string>();
   let isUndecided = false;
   for (const { stack, reasons: given, moves } of queue) {
     codes.add(given[0]?.code ?? "");
     let hasAdvice = false;
-    for (const next of movesFor(stack, accepted, given)) {
+    for (const next of advisedActions(stack, accepted, given)) {
       const trial = stack.copy();
       next.apply(trial);
       const key = fingerprint(trial);
       hasAdvice ||= key !== fingerprint(stack);
       if (seen.has(key)) continue;
-      if (seen.add(key).size > mostTrials) return { undecided: true };
+      if (seen.add(key).size > maxTrials) return { undecided: true };
       const result = await trial.preflight();
       if (result.refusal === "") return { moves: [...moves, next] };
       queue.push({ stack: trial, reasons: result.reasons, moves: [...moves, next] });

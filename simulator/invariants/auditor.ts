@@ -3,7 +3,7 @@
  * the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
 import type { Step } from "../../providers/engine/model/step.ts";
-import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
+import { type HostList, type StackConfig, hostLists, hostEntriesOf } from "../config.ts";
 import { describeStep } from "../describe.ts";
 import type { Cluster } from "../model/cluster.ts";
 import type { Machine } from "../model/machine.ts";
@@ -38,19 +38,19 @@ const memberParts: readonly PartKind[] = ["etcd", "member", "etcd group"];
 /** An entry refers to the machine at its address, unless the entry has the name of another machine. */
 function declaredRoles(cluster: Cluster, config: StackConfig, machine: Machine): DeclaredRole[] {
   return hostLists.flatMap((list) =>
-    Object.entries(linesOf(config, list)).flatMap(([name, { address, etcd }]): DeclaredRole[] => {
-      const isMeant =
+    Object.entries(hostEntriesOf(config, list)).flatMap(([name, { address, etcd }]): DeclaredRole[] => {
+      const refersToMachine =
         address === machine.address
           ? name === machine.name || !cluster.usedNames.includes(name)
           : name === machine.name && cluster.findMachine(name) === machine && cluster.machineAt(address)?.name !== name;
       const hasMember = list === "etcd" || (list === "masters" && etcd !== false);
-      return isMeant ? [list, ...(hasMember ? ["member" as const] : [])] : [];
+      return refersToMachine ? [list, ...(hasMember ? ["member" as const] : [])] : [];
     }),
   );
 }
 
 /** Tracks one machine during one run. */
-class Watched {
+class WatchedMachine {
   readonly machine: Machine;
   readonly declared: readonly DeclaredRole[];
   readonly history: History;
@@ -114,14 +114,14 @@ export class Auditor {
   readonly violations: Violation[] = [];
   readonly #cluster: Cluster;
   readonly #config: StackConfig;
-  readonly #watched: readonly Watched[];
+  readonly #watched: readonly WatchedMachine[];
   #hadQuorum: boolean;
 
   /** @param histories the history of each machine, which is updated in place */
   constructor(cluster: Cluster, config: StackConfig, histories: Histories) {
     this.#cluster = cluster;
     this.#config = config;
-    this.#watched = cluster.machines.map((machine) => new Watched(cluster, config, machine, histories));
+    this.#watched = cluster.machines.map((machine) => new WatchedMachine(cluster, config, machine, histories));
     this.#hadQuorum = cluster.hasQuorum;
   }
 
@@ -139,24 +139,24 @@ export class Auditor {
     }
   }
 
-  #checkLoss(watched: Watched, part: Part, step: Step): void {
+  #checkLoss(watched: WatchedMachine, part: Part, step: Step): void {
     const kind = kindOfPart(part);
     if (kind !== "pods") watched.history.turnedOff.push(part);
     if (watched.mayLose(kind, this.#config.retireNodes === true)) return;
     if (this.#isException(allowedLosses, watched, kind, step)) return;
-    const whose = watched.needs(kind) ? "a declared host" : "somebody else's host";
-    this.#report(2, `${whose} loses its ${kind}`, watched, step);
+    const subject = watched.needs(kind) ? "a declared host" : "somebody else's host";
+    this.#report(2, `${subject} loses its ${kind}`, watched, step);
   }
 
-  #checkGain(watched: Watched, part: Part, step: Step): void {
+  #checkGain(watched: WatchedMachine, part: Part, step: Step): void {
     const kind = kindOfPart(part);
     const isAllowed = watched.mayGain(part) || this.#isException(allowedGains, watched, kind, step);
     watched.history.turnedOff = watched.history.turnedOff.filter((other) => other !== part);
-    const whose = watched.needs(kind) ? "a host that nobody changed" : "a host that is declared without it";
-    if (!isAllowed) this.#report(3, `${whose} gets its ${kind} back`, watched, step);
+    const subject = watched.needs(kind) ? "a host that nobody changed" : "a host that is declared without it";
+    if (!isAllowed) this.#report(3, `${subject} gets its ${kind} back`, watched, step);
   }
 
-  #isException(exceptions: Exceptions, watched: Watched, kind: PartKind, step: Step): boolean {
+  #isException(exceptions: Exceptions, watched: WatchedMachine, kind: PartKind, step: Step): boolean {
     const effect = {
       kind,
       step: step.do,
@@ -190,10 +190,10 @@ export class Auditor {
   /** A run never edits a load balancer that is not declared. */
   #isAtUndeclaredBalancer(part: Part): boolean {
     const balancer = balancerOfPart(part);
-    return balancer !== undefined && !(balancer in linesOf(this.#config, "loadBalancers"));
+    return balancer !== undefined && !(balancer in hostEntriesOf(this.#config, "loadBalancers"));
   }
 
-  #report(invariant: Violation["invariant"], kind: string, { machine }: Watched, step?: Step): void {
+  #report(invariant: Violation["invariant"], kind: string, { machine }: WatchedMachine, step?: Step): void {
     const by = step === undefined ? "" : `, by ${describeStep(step)}`;
     this.violations.push({ invariant, kind, detail: `${shortName(machine.name)}${by}` });
   }

@@ -21,7 +21,7 @@ interface Effect {
 /** Each key explains why the effects that its predicate matches are allowed. */
 export type Exceptions = Readonly<Record<string, (effect: Effect) => boolean>>;
 
-const listings: readonly PartKind[] = ["server line", "traffic", "etcd group", "lb group", "inventory group"];
+const listingKinds: readonly PartKind[] = ["server line", "traffic", "etcd group", "lb group", "inventory group"];
 
 /** An exception to invariant 1. With `second-member`, etcd has no quorum until the second member has started. */
 export const isQuorumRiskAccepted = ({ acknowledge }: StackConfig, step: Step): boolean =>
@@ -49,14 +49,14 @@ export const allowedLosses: Exceptions = {
 /** Exceptions to invariant 3. */
 export const allowedGains: Exceptions = {
   "drift repair: a declared master's lost lines are put back": ({ kind, step, isNeeded }) =>
-    listings.includes(kind) && isNeeded && step !== "put-back",
+    listingKinds.includes(kind) && isNeeded && step !== "put-back",
   "a server that was disabled only at run time is enabled by the next change, as Preflight warns": ({
     kind,
     isChangeOpen,
   }) => kind === "traffic" && isChangeOpen,
   "evicted pods start on other nodes": ({ kind }) => kind === "pods",
   "lines that were there all along lead to a host once it has its files or its router": ({ kind, step }) =>
-    listings.includes(kind) && !["balance", "put-back", "edit-inventory"].includes(step),
+    listingKinds.includes(kind) && !["balance", "put-back", "edit-inventory"].includes(step),
 };
 
 /** An exception to invariant 4. After a lost connection, the end of an API restart is planned as a separate step. */

@@ -68,5 +68,5 @@ export function partsOf(cluster: Cluster, machine: Machine): Set<Part> {
     ["lb group", isListedIn("lb")],
     ...watchedGroups.map((group) => [`inventory group:${group}`, isListedIn(group)] as const),
   ];
-  return new Set([...has.flatMap(([part, isThere]) => (isThere ? [part] : [])), ...poolParts(cluster, machine)]);
+  return new Set([...has.flatMap(([part, isPresent]) => (isPresent ? [part] : [])), ...poolParts(cluster, machine)]);
 }

@@ -25,8 +25,8 @@ export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
 
 /** Checks invariant 6 after an `up` that failed without an injected fault. Such errors advise a retry, so it must help. */
 export async function checkRetryHelps(stack: Stack, failed: Run): Promise<Violation[]> {
-  const again = await stack.copy().up({ skipPreview: true });
+  const retry = await stack.copy().up({ skipPreview: true });
   const resourceOf = ({ error }: Run): string => error.split(/[ :]/, 1)[0] ?? "";
-  if (again.error === "" || resourceOf(again) !== resourceOf(failed)) return [];
-  return [{ invariant: 6, kind: `${resourceOf(failed)} fails in every run`, detail: firstLine(again.error) }];
+  if (retry.error === "" || resourceOf(retry) !== resourceOf(failed)) return [];
+  return [{ invariant: 6, kind: `${resourceOf(failed)} fails in every run`, detail: firstLine(retry.error) }];
 }

@@ -3,12 +3,12 @@ import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
 import { expiredBackups } from "../../providers/backup/retention.ts";
 import { isCompleteSet } from "../../providers/backup/sets.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { type BackupKind, backupPlace } from "../../providers/formats/backup-names.ts";
+import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import type { Archive, Cluster } from "./cluster.ts";
 import { type Machine, copyFiles, nodeUnit } from "./machine.ts";
 
-export interface BackupOrder {
+export interface BackupRequest {
   readonly kind: BackupKind;
   /** The host's declared name. */
   readonly host: string;
@@ -18,8 +18,8 @@ export interface BackupOrder {
 }
 
 /** Taking the same backup again in one run replaces the earlier archive. */
-export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, folder, set }: BackupOrder): Archive {
-  const { path } = backupPlace(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
+export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, folder, set }: BackupRequest): Archive {
+  const { path } = backupLocation(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
   const takenAt = new Date(cluster.tick() * 1000).toISOString();
   const content = copyFiles(machine);
   const archive = { kind, host, set, archive: path, verified: true, takenAt, machineId: machine.id, content };

@@ -6,7 +6,7 @@ import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import { backendOf } from "../../providers/cluster/haproxy/server-state.ts";
 import type { IdentityFacts, Readiness, ServiceFacts } from "../../providers/cluster/host/facts.ts";
 import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/cluster/master/facts.ts";
-import { pathsBeyond } from "../../providers/cluster/master/pod-mounts.ts";
+import { pathsOutside } from "../../providers/cluster/master/pod-mounts.ts";
 import type { ProfileFacts, ProfileQuery } from "../../providers/cluster/master/profile.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
@@ -220,7 +220,7 @@ export function profileFactsOf(cluster: Cluster, machine: Machine, { images, res
     inArchive: Readonly<Record<string, T>> = {},
   ): Record<string, T> => ({
     ...own,
-    ...filterKeys(inArchive, (path) => pathsBeyond(restored?.paths ?? [], [path]).length === 0),
+    ...filterKeys(inArchive, (path) => pathsOutside(restored?.paths ?? [], [path]).length === 0),
   });
   const { imageId = "1".repeat(64), nodePackage = "origin-node-3.11.0-1.el7" } = machine.versions ?? {};
   return {

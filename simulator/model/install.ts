@@ -1,6 +1,6 @@
 /** Simulates changes that are made outside the product: by openshift-ansible, a cloud provider or an administrator. */
 import { apiCertificatePath, etcdCertificatePaths } from "../../providers/cluster/master/certificates.ts";
-import type { AuthorityFacts } from "../../providers/cluster/master/facts.ts";
+import type { CaFacts } from "../../providers/cluster/master/facts.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
@@ -46,7 +46,7 @@ const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("e
 export const serialPaths = { openshift: "/etc/origin/master/ca.serial.txt", etcd: "/etc/etcd/ca/serial" };
 const certificateLifetime = 20 * 365 * 86_400;
 
-export const authorityOf = (name: keyof typeof serialPaths, serial: string): AuthorityFacts => ({
+export const authorityOf = (name: keyof typeof serialPaths, serial: string): CaFacts => ({
   path: serialPaths[name],
   serial,
   certificate: [clusterCa[name]],
@@ -54,7 +54,7 @@ export const authorityOf = (name: keyof typeof serialPaths, serial: string): Aut
   digest: sha256Hex(`${name} ${serial}`),
 });
 
-const firstHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
+const createHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
   Array.from({ length: count }, (_, n) => host(n));
 
 /** Creates a healthy cluster, as it is one day after `deploy_cluster.yml` ran. */
@@ -62,7 +62,7 @@ export function installCluster(shape: ClusterShape = {}): Cluster {
   const cluster = new Cluster();
   cluster.usesFlannel = shape.flannel ?? shape.sdn !== true;
   cluster.usesSdn = shape.sdn === true;
-  const masters = firstHosts(shape.masters ?? 4, site.master);
+  const masters = createHosts(shape.masters ?? 4, site.master);
   const members = shape.members ?? masters;
   const machineFor = ({ name, address }: texts.NamedHost): Machine =>
     cluster.machineAt(address) ?? cluster.addMachine(name, address);
@@ -73,16 +73,16 @@ export function installCluster(shape: ClusterShape = {}): Cluster {
     const machine = machineFor(holder ?? site.master(0));
     machine.pki = { ...machine.pki, authority: [...machine.pki.authority, authorityOf(authority, "1F")] };
   }
-  const routers = firstHosts(shape.routers ?? 0, site.infra);
+  const routers = createHosts(shape.routers ?? 0, site.infra);
   for (const host of routers) {
     installNode(cluster, machineFor(host), members);
     cluster.pods.push(routerReplica(host.name));
-    listInInventory(cluster, "routers", host.name);
+    addToInventory(cluster, "routers", host.name);
   }
-  for (const host of firstHosts(shape.nodes ?? 1, site.node)) addNode(cluster, host);
+  for (const host of createHosts(shape.nodes ?? 1, site.node)) addNode(cluster, host);
   const routerPools =
     routers.length === 0 ? [] : [80, 443].map((port) => texts.backendText(`router${port}`, routers, port));
-  for (const [n, host] of firstHosts(shape.balancers ?? 2, site.balancer).entries())
+  for (const [n, host] of createHosts(shape.balancers ?? 2, site.balancer).entries())
     installHaproxy(cluster, machineFor(host), texts.haproxyCfg(masters, n === 1) + routerPools.join(""));
   if (shape.hostsFiles === true) writeHostsFiles(cluster);
   cluster.leader = cluster.members[0]?.id ?? "";
@@ -96,7 +96,7 @@ function writeHostsFiles(cluster: Cluster): void {
     cluster.write(machine, hostsFilePath, `127.0.0.1 localhost\n${lines.join("")}`);
 }
 
-export function listInInventory({ inventory }: Cluster, group: string, line: string): void {
+export function addToInventory({ inventory }: Cluster, group: string, line: string): void {
   inventory.text = texts.withInventoryLine(inventory.text, group, line);
 }
 
@@ -128,7 +128,7 @@ function installMaster(
   };
   installKeys(cluster, machine);
   cluster.pods.push(consolePod(machine.name, masterRoleLabel));
-  listInInventory(cluster, "masters", machine.name);
+  addToInventory(cluster, "masters", machine.name);
 }
 
 function installEtcd(cluster: Cluster, machine: Machine, members: readonly texts.NamedHost[]): void {
@@ -144,7 +144,7 @@ function installEtcd(cluster: Cluster, machine: Machine, members: readonly texts
   cluster.bootstrap(machine, cluster.members.at(-1)?.id ?? "");
   if (machine.manifests["apiserver.yaml"] === undefined) cluster.startService(machine, "etcd");
   else machine.manifests["etcd.yaml"] = "enabled";
-  listInInventory(cluster, "etcd", machine.name);
+  addToInventory(cluster, "etcd", machine.name);
 }
 
 /** Starts the node services on the machine, so that it registers as a Node. */
@@ -158,7 +158,7 @@ export function installNode(
     cluster.startService(machine, "flanneld");
   }
   cluster.startService(machine, nodeUnit);
-  listInInventory(cluster, "nodes", machine.name);
+  addToInventory(cluster, "nodes", machine.name);
 }
 
 export function reloadHaproxy(machine: Machine): void {
@@ -170,7 +170,7 @@ export function installHaproxy(cluster: Cluster, machine: Machine, config: strin
   reloadHaproxy(machine);
   // The probes report only the control plane's ports, so other ports are not modeled.
   machine.otherPorts = config.includes("bind *:8443") ? [8443] : [];
-  listInInventory(cluster, "lb", machine.name);
+  addToInventory(cluster, "lb", machine.name);
 }
 
 /** Edits the configuration of every haproxy, and reloads it. */

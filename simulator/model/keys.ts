@@ -9,12 +9,15 @@ export const masterFile = (name: string): string => `/etc/origin/master/${name}`
 
 const distantExpiry = Date.UTC(2046, 0) / 1000;
 
-export const simulatedCertificate = (subject: string, more: Partial<CertificateSummary> = {}): CertificateSummary => ({
+export const simulatedCertificate = (
+  subject: string,
+  overrides: Partial<CertificateSummary> = {},
+): CertificateSummary => ({
   fingerprint: sha256Hex(subject),
   subject,
   issuer: subject,
   expires: distantExpiry,
-  ...more,
+  ...overrides,
 });
 
 function frontProxyFiles(created: number): FileContents["certificates"] {

@@ -1,6 +1,6 @@
 /** A simulated machine. It is plain data, so that a cluster can be copied and saved. */
 import type { MasterFacts } from "../../providers/cluster/master/facts.ts";
-import type { MachineLacks } from "../../providers/cluster/master/prerequisites.ts";
+import type { MissingPrerequisites } from "../../providers/cluster/master/prerequisites.ts";
 import type { FileContents } from "../../providers/cluster/master/profile.ts";
 
 export const componentPorts = { "etcd.yaml": 2379, "apiserver.yaml": 8443, "controller.yaml": 8444 } as const;
@@ -81,7 +81,7 @@ export interface Machine extends MachineFiles {
   /** Overrides the image id and the node package version, which default to those of the original installation. */
   versions?: { readonly imageId?: string; readonly nodePackage?: string };
   /** The packages and images that are missing for restoring a master on this machine. */
-  lacks?: MachineLacks;
+  lacks?: MissingPrerequisites;
 }
 
 export const noFiles = (): MachineFiles => ({

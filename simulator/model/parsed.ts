@@ -2,7 +2,7 @@
 import { memoizeRecent } from "../../providers/formats/collections.ts";
 import { type FileFacts, fileFromBytes } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
-import { type FileEntry, serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { type ServerFileEntry, serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { haproxyPath } from "./texts.ts";
 
@@ -14,7 +14,7 @@ export const fileFacts = (path: string, text: string): FileFacts => ({ ...hashed
 
 export const parseHaproxy = memoizeRecent(cacheSize, (text) => new HaproxyConfig([fileFacts(haproxyPath, text)]));
 
-export interface PoolEntry extends FileEntry {
+export interface PoolEntry extends ServerFileEntry {
   /** The server's address without the port. */
   readonly host: string;
 }

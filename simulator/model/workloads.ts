@@ -35,7 +35,7 @@ const labelsFrom = (pairs: readonly string[]): Labels =>
 export const nodeLabels = ({ marks }: Node): Labels => labelsFrom(marks.labels);
 
 /** Creates a ready application pod that runs on compute nodes. */
-export const appPod = (app: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod => ({
+export const appPod = (app: string, node: string, overrides: Partial<CapacityPod> = {}): CapacityPod => ({
   namespace: "demo",
   name: `${app}-${shortName(node)}`,
   owner: "ReplicationController",
@@ -57,7 +57,7 @@ export const appPod = (app: string, node: string, more: Partial<CapacityPod> = {
   created: 0,
   volumes: noVolumes,
   pinned: false,
-  ...more,
+  ...overrides,
 });
 
 export const routerReplica = (node: string): CapacityPod =>
@@ -78,7 +78,7 @@ export const consolePod = (node: string, label: string): CapacityPod =>
   });
 
 /** Creates a PDB for an application with two pods. @param allowed the number of allowed disruptions */
-export const appBudget = (app: string, allowed: number): Pdb => ({
+export const appPdb = (app: string, allowed: number): Pdb => ({
   namespace: "demo",
   name: app,
   allowed,
@@ -123,7 +123,7 @@ export const canMove = (pod: CapacityPod): boolean => !staysOnNode(pod) && !pod.
 /** Evicts the pods that the PDBs allow to be evicted. @returns the pods that remain */
 export function evictPods(cluster: Workloads, node: string): CapacityPod[] {
   const isProtected = (pod: CapacityPod): boolean =>
-    cluster.budgets.some((budget) => budget.allowed === 0 && selectsPod(budget, pod, pod.labels));
+    cluster.budgets.some((pdb) => pdb.allowed === 0 && selectsPod(pdb, pod, pod.labels));
   cluster.pods = cluster.pods.map((pod) =>
     pod.node === node && canMove(pod) && !isProtected(pod) ? { ...pod, node: "", ready: false } : pod,
   );

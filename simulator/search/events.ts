@@ -1,6 +1,6 @@
 /** The random events that can happen between two runs, caused by people, playbooks or a cloud provider. */
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { type HostList, type StackConfig, linesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
+import { type HostList, type StackConfig, hostEntriesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";
 import * as install from "../model/install.ts";
 import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
@@ -9,7 +9,7 @@ import { asFirstRelease, asFormat2 } from "../released-state.ts";
 import type { Stack } from "../stack.ts";
 
 /** The stack that an event changes, and the helpers with which it makes random choices. */
-export interface Scene {
+export interface EventContext {
   readonly stack: Stack;
   /** Every entry that the configuration ever had. */
   readonly everDeclared: StackConfig;
@@ -22,48 +22,51 @@ export interface Scene {
 }
 
 /** @returns a description of what happened, or undefined if the event is not possible in the current state */
-type Happening = (scene: Scene) => string | undefined;
+type EventHandler = (scene: EventContext) => string | undefined;
 
 /** Creates an event that affects one host. @param act may return a string to add to the event's description */
-const aboutHost =
-  (candidates: (scene: Scene) => readonly string[], act: (scene: Scene, name: string) => unknown): Happening =>
+const hostEvent =
+  (
+    candidates: (scene: EventContext) => readonly string[],
+    act: (scene: EventContext, name: string) => unknown,
+  ): EventHandler =>
   (scene) => {
     const name = scene.pickHost(candidates(scene));
     if (name === undefined) return undefined;
-    const more = act(scene, name);
-    return shortName(typeof more === "string" ? `${name} ${more}` : name);
+    const detail = act(scene, name);
+    return shortName(typeof detail === "string" ? `${name} ${detail}` : name);
   };
 
 const declared =
   (list: HostList, atLeast = 1) =>
-  ({ stack }: Scene): string[] => {
-    const names = Object.keys(linesOf(stack.config, list));
+  ({ stack }: EventContext): string[] => {
+    const names = Object.keys(hostEntriesOf(stack.config, list));
     return names.length >= atLeast ? names : [];
   };
 
-const deleteLine = (list: HostList, atLeast?: number): Happening =>
-  aboutHost(declared(list, atLeast), ({ stack }, name) => stack.deleteLine(name, list));
+const deleteLine = (list: HostList, atLeast?: number): EventHandler =>
+  hostEvent(declared(list, atLeast), ({ stack }, name) => stack.deleteLine(name, list));
 
-const putLineBack = (list: HostList): Happening =>
-  aboutHost(
+const putLineBack = (list: HostList): EventHandler =>
+  hostEvent(
     ({ stack, everDeclared }) =>
-      Object.keys(linesOf(everDeclared, list)).filter((name) => !(name in linesOf(stack.config, list))),
-    ({ stack, everDeclared }, name) => stack.putLine(name, linesOf(everDeclared, list)[name], list),
+      Object.keys(hostEntriesOf(everDeclared, list)).filter((name) => !(name in hostEntriesOf(stack.config, list))),
+    ({ stack, everDeclared }, name) => stack.putLine(name, hostEntriesOf(everDeclared, list)[name], list),
   );
 
 const machinesWhere =
-  (isMeant: (machine: Machine, stack: Stack) => boolean) =>
-  ({ stack }: Scene): string[] =>
+  (matches: (machine: Machine, stack: Stack) => boolean) =>
+  ({ stack }: EventContext): string[] =>
     stack.cluster.machines
-      .filter((machine) => stack.cluster.machine(machine.name) === machine && isMeant(machine, stack))
+      .filter((machine) => stack.cluster.machine(machine.name) === machine && matches(machine, stack))
       .map(({ name }) => name);
 
-const isEtcdWhole = ({ cluster }: Stack): boolean =>
+const isEtcdHealthy = ({ cluster }: Stack): boolean =>
   cluster.members.length > 2 && cluster.voters.length === cluster.members.length;
 
 /** The masters that the cluster can lose without an outage. */
 const spareMasters = machinesWhere(
-  (machine, stack) => isEtcdWhole(stack) && stack.cluster.serves(machine) && stack.cluster.servingMasters.length > 1,
+  (machine, stack) => isEtcdHealthy(stack) && stack.cluster.serves(machine) && stack.cluster.servingMasters.length > 1,
 );
 
 const isRetired = (machine: Machine, { cluster }: Stack): boolean =>
@@ -75,35 +78,35 @@ const isRetired = (machine: Machine, { cluster }: Stack): boolean =>
 const computeNodes = machinesWhere(({ name }, { cluster }) => name.startsWith("node") && !!cluster.findNode(name));
 
 /** Returns the nodes that were declared earlier and no longer have a Node object. */
-const formerNodes = ({ stack, everDeclared }: Scene): NamedHost[] =>
+const formerNodes = ({ stack, everDeclared }: EventContext): NamedHost[] =>
   Object.entries(everDeclared.nodes)
     .filter(
       ([name, { address }]) => !stack.cluster.nodes.some((node) => node.name === name || node.address === address),
     )
     .map(([name, { address }]) => ({ name, address }));
 
-const unusedHost = ({ stack }: Scene, role: keyof typeof install.site): NamedHost =>
+const unusedHost = ({ stack }: EventContext, role: keyof typeof install.site): NamedHost =>
   install.site[role](
     [...Array(60).keys()].find((n) => !stack.cluster.usedNames.includes(install.site[role](n).name)) ?? 0,
   );
 
 /** Randomly decides whether to declare a new host. */
-function maybeDeclare({ stack, pick }: Scene, { name, address }: Machine): string {
+function maybeDeclare({ stack, pick }: EventContext, { name, address }: Machine): string {
   const isDeclared = pick([true, false, true]) === true;
   if (isDeclared) stack.putLine(name, { address });
   return shortName(`${name} at ${address}, ${isDeclared ? "declared" : "not declared"}`);
 }
 
-function scaleUpNode(scene: Scene): string {
+function scaleUpNode(scene: EventContext): string {
   const [fresh, old] = [unusedHost(scene, "node"), scene.pick(formerNodes(scene))];
   const name = scene.pick([fresh.name, fresh.name, old?.name]) ?? fresh.name;
   return maybeDeclare(scene, install.addNode(scene.stack.cluster, { name, address: (old ?? fresh).address }));
 }
 
-function scaleUpOneMaster(scene: Scene): string | undefined {
+function scaleUpOneMaster(scene: EventContext): string | undefined {
   const { stack, pick } = scene;
   const { cluster } = stack;
-  const isSteady = isEtcdWhole(stack) && cluster.servingMasters.length === cluster.members.length;
+  const isSteady = isEtcdHealthy(stack) && cluster.servingMasters.length === cluster.members.length;
   if (!isSteady || cluster.members.length > 4 || cluster.servingMasters.some((master) => !isEtcdEnabled(master)))
     return undefined;
   const retired = cluster.machines.filter(
@@ -118,7 +121,7 @@ function scaleUpOneMaster(scene: Scene): string | undefined {
 }
 
 /** Reuses a retired host's machine for another role, under its old name or a new one. */
-const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
+const reuseRetiredHost = hostEvent(machinesWhere(isRetired), (scene, name) => {
   const { stack, pick } = scene;
   const old = stack.cluster.machine(name);
   const role = pick(["node", "balancer"] as const) ?? "node";
@@ -134,7 +137,7 @@ const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
 });
 
 /** Makes a mistaken edit to a master's configuration entry. */
-const editLine = aboutHost(declared("masters", 3), ({ stack, pick }, name) => {
+const editEntryWrongly = hostEvent(declared("masters", 3), ({ stack, pick }, name) => {
   const { address = "" } = stack.config.masters[name] ?? {};
   const other = pick(stack.cluster.machines)?.address ?? address;
   const edits: [string, () => unknown][] = [
@@ -150,15 +153,15 @@ const editLine = aboutHost(declared("masters", 3), ({ stack, pick }, name) => {
 });
 
 const goBackTo =
-  (restore: (stack: Stack, then: Scene["past"][number]) => unknown): Happening =>
+  (restore: (stack: Stack, earlier: EventContext["past"][number]) => unknown): EventHandler =>
   ({ stack, past, pick }) => {
-    const [run, then] = pick([...past.entries()]) ?? [];
-    if (then !== undefined) restore(stack, then);
+    const [run, earlier] = pick([...past.entries()]) ?? [];
+    if (earlier !== undefined) restore(stack, earlier);
     return `as after run ${run ?? 0}`;
   };
 
 const always =
-  (act: (stack: Stack) => unknown): Happening =>
+  (act: (stack: Stack) => unknown): EventHandler =>
   ({ stack }) => {
     act(stack);
     return "";
@@ -171,7 +174,7 @@ export const storyEvents = {
   "put a master's line back": [9, putLineBack("masters")],
   "change `etcd: false`": [
     4,
-    aboutHost(declared("masters"), ({ stack }, name) => {
+    hostEvent(declared("masters"), ({ stack }, name) => {
       const { address = "", etcd } = stack.config.masters[name] ?? {};
       stack.putLine(name, etcd === false ? { address } : { address, etcd: false }, "masters");
       return etcd === false ? "loses the key" : "gets the key";
@@ -181,7 +184,7 @@ export const storyEvents = {
   "put an etcd host's line back": [1, putLineBack("etcd")],
   "delete a node's line": [5, deleteLine("nodes")],
   "put a node's line back": [2, putLineBack("nodes")],
-  "edit a master's line by mistake": [1, editLine],
+  "edit a master's line by mistake": [1, editEntryWrongly],
   "revert the configuration": [2, goBackTo((stack, { config }) => (stack.config = structuredClone(config)))],
   "remove old acknowledgements": [1, always((stack) => stack.acknowledge(...smallClusterRisks))],
   "set `credentials: destroy`": [1, always((stack) => stack.configure({ credentials: "destroy" }))],
@@ -192,28 +195,28 @@ export const storyEvents = {
   "a nightly backup runs": [2, always((stack) => stack.nightlyBackup())],
   "scale up a master": [3, scaleUpOneMaster],
   "add a node": [3, scaleUpNode],
-  "reuse a retired host": [2, reuse],
+  "reuse a retired host": [2, reuseRetiredHost],
   "the cloud deletes a node": [
     3,
-    aboutHost(computeNodes, ({ stack: { cluster } }, name) => install.terminate(cluster, cluster.machine(name))),
+    hostEvent(computeNodes, ({ stack: { cluster } }, name) => install.terminate(cluster, cluster.machine(name))),
   ],
   "reinstall a master, and acknowledge the new machine": [
     3,
-    aboutHost(spareMasters, ({ stack }, name) => {
+    hostEvent(spareMasters, ({ stack }, name) => {
       const risk = newMachineRisk(install.reinstall(stack.cluster, stack.cluster.machine(name)));
       stack.acknowledge(...stack.config.acknowledge, risk);
     }),
   ],
   "a master dies, and its line is deleted": [
     1,
-    aboutHost(spareMasters, ({ stack }, name) => {
+    hostEvent(spareMasters, ({ stack }, name) => {
       install.setPower(stack.cluster, stack.cluster.machine(name), false);
       stack.deleteLine(name);
     }),
   ],
   "SSH stops or starts working": [
     2,
-    aboutHost(
+    hostEvent(
       machinesWhere(() => true),
       ({ stack }, name) => {
         const machine = stack.cluster.machine(name);
@@ -224,21 +227,21 @@ export const storyEvents = {
   ],
   "take a master out of service manually": [
     1,
-    aboutHost(spareMasters, ({ stack: { cluster } }, name) => install.takeOutOfService(cluster, cluster.machine(name))),
+    hostEvent(spareMasters, ({ stack: { cluster } }, name) => install.takeOutOfService(cluster, cluster.machine(name))),
   ],
   "disable a master in haproxy": [
     1,
-    aboutHost(spareMasters, ({ stack: { cluster } }, name) => {
+    hostEvent(spareMasters, ({ stack: { cluster } }, name) => {
       cluster.balancers.at(-1)?.haproxy?.maintenance.push(cluster.machine(name).address);
     }),
   ],
   "cordon a Node": [
     1,
-    aboutHost(
+    hostEvent(
       ({ stack }) => stack.cluster.nodes.map(({ name }) => name),
       ({ stack }, name) => (stack.cluster.node(name).unschedulable = true),
     ),
   ],
-} as const satisfies Record<string, readonly [weight: number, happen: Happening]>;
+} as const satisfies Record<string, readonly [weight: number, happen: EventHandler]>;
 
 export type EventName = keyof typeof storyEvents;

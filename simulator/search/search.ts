@@ -72,12 +72,12 @@ export interface SearchResult {
 
 /** @param shouldStop returns true for a violation that ends the search early */
 export async function searchStories(
-  { firstSeed, stories: most = Infinity, seconds = Infinity }: SearchLimits,
-  isEnough: (violation: Violation) => boolean = () => false,
+  { firstSeed, stories: maxStories = Infinity, seconds = Infinity }: SearchLimits,
+  shouldStop: (violation: Violation) => boolean = () => false,
 ): Promise<SearchResult> {
   const end = performance.now() + seconds * 1000;
   const result = { stories: 0, runs: 0, found: new Map<string, number[]>() };
-  while (result.stories < most && performance.now() < end) {
+  while (result.stories < maxStories && performance.now() < end) {
     const seed = firstSeed + result.stories;
     const { violation, runs } = await playStory(storyOfSeed(seed)).catch((cause: unknown) => {
       throw new Error(`the story of seed ${seed} throws`, { cause });
@@ -86,13 +86,13 @@ export async function searchStories(
     result.runs += runs;
     if (violation === undefined) continue;
     result.found.set(classOf(violation), [...(result.found.get(classOf(violation)) ?? []), seed]);
-    if (isEnough(violation)) break;
+    if (shouldStop(violation)) break;
   }
   return result;
 }
 
 /** Returns simpler replacements for a round: no round, the round minus one event, or the round without interruption. */
-const simplerThan = (round: StoryRound): StoryRound[][] => [
+const simplerRounds = (round: StoryRound): StoryRound[][] => [
   [],
   ...(round.events.length > 1
     ? round.events.map((_event, at) => [{ ...round, events: round.events.toSpliced(at, 1) }])
@@ -104,7 +104,7 @@ const simplerThan = (round: StoryRound): StoryRound[][] => [
 async function shortestStory(seed: number, violationClass: string): Promise<readonly string[]> {
   const { shape, rounds: all } = storyOfSeed(seed);
   let [rounds, lines] = [all, [] as readonly string[]];
-  const tryInstead = async (candidate: readonly StoryRound[]): Promise<boolean> => {
+  const tryCandidate = async (candidate: readonly StoryRound[]): Promise<boolean> => {
     const result = await playStory({ shape, rounds: candidate });
     if (result.violation === undefined || classOf(result.violation) !== violationClass) return false;
     [rounds, lines] = [candidate.slice(0, result.rounds), result.lines];
@@ -112,12 +112,12 @@ async function shortestStory(seed: number, violationClass: string): Promise<read
   };
   const simplify = async (at: number): Promise<boolean> => {
     const round = rounds[at];
-    for (const simpler of round === undefined ? [] : simplerThan(round))
-      if (await tryInstead(rounds.toSpliced(at, 1, ...simpler))) return true;
+    for (const simpler of round === undefined ? [] : simplerRounds(round))
+      if (await tryCandidate(rounds.toSpliced(at, 1, ...simpler))) return true;
     return false;
   };
   // Simplifying a late round may make an early round unnecessary, so repeat until nothing changes.
-  for (let hasChanged = await tryInstead(all); hasChanged;) {
+  for (let hasChanged = await tryCandidate(all); hasChanged;) {
     hasChanged = false;
     for (let at = 0; at < rounds.length; at += 1) while (await simplify(at)) hasChanged = true;
   }

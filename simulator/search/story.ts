@@ -1,15 +1,15 @@
 /** Runs a generated scenario ("story"): rounds of events, each followed by an `up` that may be interrupted. */
-import { type StackConfig, hostLists, linesOf, smallClusterRisks } from "../config.ts";
+import { type StackConfig, hostLists, hostEntriesOf, smallClusterRisks } from "../config.ts";
 import { describeStep } from "../describe.ts";
 import type { Stop } from "../interruption.ts";
-import { findWayOut } from "../invariants/advice.ts";
+import { followAdvice } from "../invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
 import { type Violation, describeViolation } from "../invariants/violation.ts";
 import { type ClusterShape, site } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
 import { adoptedStack } from "../prepared-stacks.ts";
 import type { Run, Stack, UpOptions } from "../stack.ts";
-import { type EventName, type Scene, storyEvents } from "./events.ts";
+import { type EventName, type EventContext, storyEvents } from "./events.ts";
 
 export const storyShapes = {
   "4 masters": { masters: 4 },
@@ -67,13 +67,13 @@ function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }
   return `${command}: ${title}${error === "" ? "" : ` [failed: ${oneLine(error)}]`}`;
 }
 
-class Player {
+class StoryRunner {
   readonly lines: string[] = [];
   readonly violations: Violation[] = [];
   runs = 0;
   readonly #stack: Stack;
   readonly #everDeclared: StackConfig;
-  readonly #past: Scene["past"][number][] = [];
+  readonly #past: EventContext["past"][number][] = [];
   #lastHost: string | undefined;
   #isUnfinished = false;
 
@@ -87,21 +87,21 @@ class Player {
     const { config, state } = this.#stack;
     this.#past.push({ config: structuredClone(config), state });
     for (const list of hostLists)
-      for (const [name, { address }] of Object.entries(linesOf(config, list)))
-        linesOf(this.#everDeclared, list)[name] = { address };
+      for (const [name, { address }] of Object.entries(hostEntriesOf(config, list)))
+        hostEntriesOf(this.#everDeclared, list)[name] = { address };
   }
 
-  #happen({ name, choices }: StoryEvent): void {
-    const left = [...choices];
-    const pick = <T>(items: readonly T[]): T | undefined => items[(left.shift() ?? 0) % items.length];
+  #applyEvent({ name, choices }: StoryEvent): void {
+    const remaining = [...choices];
+    const pick = <T>(items: readonly T[]): T | undefined => items[(remaining.shift() ?? 0) % items.length];
     const pickHost = (names: readonly string[]): string | undefined => {
       const last = names.find((other) => other === this.#lastHost);
       const host = pick([last, undefined]) ?? pick(names);
       this.#lastHost = host ?? this.#lastHost;
       return host;
     };
-    const [, happen] = storyEvents[name];
-    const detail = happen({ stack: this.#stack, everDeclared: this.#everDeclared, past: this.#past, pick, pickHost });
+    const [, handler] = storyEvents[name];
+    const detail = handler({ stack: this.#stack, everDeclared: this.#everDeclared, past: this.#past, pick, pickHost });
     if (detail !== undefined) this.lines.push(detail === "" ? name : `${name}: ${detail}`);
   }
 
@@ -116,11 +116,11 @@ class Player {
   /** @returns whether following the advice led to a change that is accepted */
   async #followAdvice({ reasons }: Run): Promise<boolean> {
     const accepted = this.#past.at(-1)?.config ?? this.#everDeclared;
-    const way = await findWayOut(this.#stack, accepted, reasons);
-    if ("violation" in way) this.violations.push(way.violation);
-    if (!("moves" in way)) return false;
-    for (const move of way.moves) move.apply(this.#stack);
-    this.lines.push(`as advised: ${way.moves.map(({ label }) => label).join("; ")}`);
+    const outcome = await followAdvice(this.#stack, accepted, reasons);
+    if ("violation" in outcome) this.violations.push(outcome.violation);
+    if (!("moves" in outcome)) return false;
+    for (const move of outcome.moves) move.apply(this.#stack);
+    this.lines.push(`as advised: ${outcome.moves.map(({ label }) => label).join("; ")}`);
     return true;
   }
 
@@ -128,36 +128,36 @@ class Player {
   async play({ events, ...options }: StoryRound): Promise<boolean> {
     // After an unfinished run, people try again within minutes. Otherwise a month passes.
     this.#stack.waitDays(this.#isUnfinished ? 0.01 : 30);
-    for (const event of events) this.#happen(event);
+    for (const event of events) this.#applyEvent(event);
     let run = await this.#up(options);
     if (run.reasons.length > 0 && this.violations.length === 0 && (await this.#followAdvice(run)))
       run = await this.#up(options);
     if (run.refusal !== "" || this.violations.length > 0) return false;
     this.#remember();
-    const isWhole = options.targets === undefined;
+    const isFullRun = options.targets === undefined;
     // A node that fails is skipped and left for the next run, as the manual describes.
-    const isPutOff = run.stoppedAt?.apart === true || announcesSecondRun(run);
-    this.#isUnfinished = !run.succeeded || !isWhole || isPutOff;
+    const isPostponed = run.stoppedAt?.apart === true || announcesSecondRun(run);
+    this.#isUnfinished = !run.succeeded || !isFullRun || isPostponed;
     if (!this.#isUnfinished && run.updated.length > 0) this.violations.push(...(await checkNothingLeft(this.#stack)));
-    if (isWhole && run.error !== "" && !run.stoppedAt)
+    if (isFullRun && run.error !== "" && !run.stoppedAt)
       this.violations.push(...(await checkRetryHelps(this.#stack, run)));
     return this.violations.length === 0;
   }
 }
 
 export async function playStory({ shape, rounds }: Story): Promise<StoryResult> {
-  const player = new Player(await startingStack(shape));
-  let played = 0;
+  const runner = new StoryRunner(await startingStack(shape));
+  let roundCount = 0;
   for (const round of rounds) {
-    played += 1;
-    if (!(await player.play(round))) break;
+    roundCount += 1;
+    if (!(await runner.play(round))) break;
   }
-  const { lines, violations, runs } = player;
+  const { lines, violations, runs } = runner;
   const verdicts = violations.map((violation) => `=> ${describeViolation(violation)}`);
   return {
     lines: [`a cluster of ${shape}`, ...lines, ...verdicts.slice(0, 4)],
     violation: violations[0],
     runs,
-    rounds: played,
+    rounds: roundCount,
   };
 }

@@ -31,7 +31,10 @@ import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { archiveKey, savedFiles } from "../../providers/resources/retirement-report/apply-destroy-credentials.ts";
+import {
+  archiveKey,
+  findArchivedFiles,
+} from "../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { waitUntil } from "../remote/until.ts";
 
@@ -89,12 +92,12 @@ const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } 
 const namesIn = (folder: string, run: string): string[] =>
   existsSync(folder) ? readdirSync(folder).filter((name) => name.includes(run)) : [];
 /** Lists the file names of a run, both on the host and locally. */
-const leftOf = (run: string) => [...namesIn(join(there, name), run), ...namesIn(join(here, name), run)];
+const filesOfRun = (run: string) => [...namesIn(join(there, name), run), ...namesIn(join(here, name), run)];
 const manifest = (archive: string) =>
   JSON.parse(readFileSync(manifestPath(archive), "utf8")) as Record<string, unknown> & { entries: ArchiveEntry[] };
 
 /** Wraps the host so that its scripts or streams are modified in transit. */
-const meddled = (options: { run?: (s: string) => string; stream?: (s: string) => string }): RemoteHost => ({
+const tamperedHost = (options: { run?: (s: string) => string; stream?: (s: string) => string }): RemoteHost => ({
   name,
   address: host.address,
   run: (s, r) => host.run((options.run ?? String)(s), r),
@@ -229,9 +232,9 @@ describe("an archive", () => {
 });
 
 /** Makes the stream stall after two megabytes. */
-const halting = (script: string) => script.replace("| copy", "| { head -c 2000000; sleep 120; cat; } | copy");
+const stalling = (script: string) => script.replace("| copy", "| { head -c 2000000; sleep 120; cat; } | copy");
 /** Resolves once a run has written data both on the host and locally. */
-const underWay = (run: string) =>
+const waitForTransfer = (run: string) =>
   waitUntil(() =>
     [join(there, name), join(here, name)].every((folder) =>
       namesIn(folder, run).some((name) => name.endsWith(".part") && statSync(join(folder, name)).size > 0),
@@ -239,7 +242,7 @@ const underWay = (run: string) =>
   );
 
 describe("an archive that cannot be trusted does not get its final name", () => {
-  const failures: [string, Parameters<typeof meddled>[0], RegExp][] = [
+  const failures: [string, Parameters<typeof tamperedHost>[0], RegExp][] = [
     [
       "truncated",
       { stream: (s) => s.replace("| copy", "| copy | head -c 5000") },
@@ -285,16 +288,16 @@ describe("an archive that cannot be trusted does not get its final name", () => 
   ];
   for (const [run, how, message] of failures)
     test(`${run}: is refused, and leaves no file on the host or locally`, async () => {
-      await assert.rejects(takeArchive(meddled(how), order(run)), (error) => {
+      await assert.rejects(takeArchive(tamperedHost(how), order(run)), (error) => {
         assert.ok(error instanceof RemoteError, String(error));
         assert.match(error.message, message);
         return true;
       });
-      assert.deepEqual(leftOf(run), []);
+      assert.deepEqual(filesOfRun(run), []);
     });
 
   test("control characters in a host's output are not shown", async () => {
-    const shouting = meddled({
+    const shouting = tamperedHost({
       stream: (s) => s.replace("head -n 40", "printf 'note \\033[2Jgone\\n' >&2; head -n 40"),
     });
     const lines: string[] = [];
@@ -306,17 +309,17 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     const big = join(root, "big");
     mkdirSync(big);
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
-    const slow = meddled({ stream: halting });
+    const slow = tamperedHost({ stream: stalling });
     const oc = (run: string) => order(run, { content: { paths: [big], noted: [], packages: false } });
     const taking = takeArchive(slow, oc("broken"));
     await Promise.all([
       assert.rejects(taking, /connection was lost/),
-      underWay("broken").then(() => sshd.cutConnections()),
+      waitForTransfer("broken").then(() => sshd.cutConnections()),
     ]);
     assert.deepEqual(namesIn(join(here, name), "broken"), []);
     const record = await takeArchive(host, oc("mended"));
     assert.equal(await archiveState(record), "there");
-    assert.deepEqual(leftOf("broken"), []);
+    assert.deepEqual(filesOfRun("broken"), []);
     rmSync(big, { recursive: true });
   });
 });
@@ -332,17 +335,17 @@ describe("a run killed with SIGKILL during the transfer", () => {
       import { takeArchive } from ${JSON.stringify(join(import.meta.dirname, "../../providers/backup/apply-archive.ts"))};
       const real = new Connections(${JSON.stringify(sshd.settings())}).host({ name: "${name}", address: "127.0.0.1" });
       const slow = { name: real.name, address: real.address, run: (s, r) => real.run(s, r), ask: (s, r) => real.ask(s, r), hold: (s, r) => real.hold(s, r),
-        stream: (s, r) => real.stream((${String(halting)})(s), r) };
+        stream: (s, r) => real.stream((${String(stalling)})(s), r) };
       await takeArchive(slow, { ...${JSON.stringify(order("killed", over))}, say: () => {} });`;
     const child = spawn(process.execPath, ["--input-type=module", "-e", script], {
       stdio: ["ignore", "ignore", "inherit"],
     });
     const ended = new Promise((resolve) => child.once("close", resolve));
-    await underWay("killed");
+    await waitForTransfer("killed");
     child.kill("SIGKILL");
     await ended;
     const isPart = (part: string) => /\.(part|work)$/.test(part);
-    const left = leftOf("killed");
+    const left = filesOfRun("killed");
     assert.ok(left.length >= 2, `killed too early or too late: ${left.join(", ")}`);
     assert.deepEqual(
       left.filter((name) => !isPart(name)),
@@ -350,7 +353,7 @@ describe("a run killed with SIGKILL during the transfer", () => {
     );
     const record = await takeArchive(host, order("after-kill", over));
     assert.equal(await archiveState(record), "there");
-    assert.deepEqual(leftOf("killed"), []);
+    assert.deepEqual(filesOfRun("killed"), []);
     rmSync(big, { recursive: true });
   });
 });
@@ -382,7 +385,7 @@ describe("unfinished files in the same folder", () => {
     for (const folder of [there, here]) writeFileSync(join(folder, name, `${stem}.tar.gz.part`), "half");
     assert.equal(await archiveState(await takeArchive(host, order("again"))), "there");
     assert.deepEqual(
-      leftOf("again").filter((file) => /\.(part|work)$/.test(file)),
+      filesOfRun("again").filter((file) => /\.(part|work)$/.test(file)),
       [],
     );
   });
@@ -412,7 +415,7 @@ describe("full disks", () => {
         /KiB free, twice the need of \d+ KiB is wanted/,
       );
       // Another process fills the disk after the check.
-      const hurried = meddled({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
+      const hurried = tamperedHost({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
       execFileSync("sh", ["-c", `head -c 7000000 /dev/zero >${directory}/other`]);
       await assert.rejects(
         takeArchive(hurried, oc("fills-there", { directory })),
@@ -441,7 +444,7 @@ describe("full disks", () => {
         small(archive, 150);
         appendFileSync(join(noise, "file"), randomBytes(32_000_000));
         // There is enough space at first, and then another process uses it up.
-        const meanwhile = meddled({
+        const meanwhile = tamperedHost({
           stream: (s) => {
             execFileSync("fallocate", ["-l", "70M", join(archive, "other")]);
             return s;
@@ -452,7 +455,7 @@ describe("full disks", () => {
           /this machine's disk is filling up: less than 67 MB are left/,
         );
         assert.deepEqual(readdirSync(join(archive, name)), []);
-        assert.deepEqual(leftOf("fills-here"), []);
+        assert.deepEqual(filesOfRun("fills-here"), []);
       } finally {
         unmount(archive);
         rmSync(noise, { recursive: true });
@@ -478,14 +481,14 @@ describe("the volumes of pods", () => {
     writeFileSync(join(config, "config.json"), "{}");
     // /var/lib/origin is often a link to a larger disk.
     symlinkSync(data, join(root, "origin-link"));
-    const said: string[] = [];
+    const messages: string[] = [];
     const content = { paths: [join(root, "origin-link")], noted: [], packages: false };
-    const { archive } = await takeArchive(host, order("volumes", { content, said }));
+    const { archive } = await takeArchive(host, order("volumes", { content, said: messages }));
     assert.deepEqual(
       manifest(archive).entries.map(({ path }) => path.replace(root.slice(1), "")),
       ["absent.txt", "/origin-link", "/origin", "/origin/.docker", "/origin/.docker/config.json"],
     );
-    assert.match(said.join("\n"), /: 4 entries, at most 0\.1 MB/);
+    assert.match(messages.join("\n"), /: 4 entries, at most 0\.1 MB/);
   });
 });
 
@@ -526,7 +529,7 @@ describe("encrypted copies", () => {
     for (const encryption of [undefined, await readEncryption(open)]) {
       const archive = join(root, `own-${encryption === undefined ? "plain" : "sealed"}`);
       const record = await takeArchive(host, order(`own-${encryption === undefined ? 1 : 2}`, { archive, encryption }));
-      const saved = () => savedFiles(dirname(record.archive), { name, machine }, new Set(hashes));
+      const saved = () => findArchivedFiles(dirname(record.archive), { name, machine }, new Set(hashes));
       assert.deepEqual([...((await saved()) ?? [])].toSorted(), hashes.slice(0, 2).toSorted());
       appendFileSync(record.archive, "x");
       assert.equal(await saved(), undefined);

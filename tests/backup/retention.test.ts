@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { after, test } from "node:test";
 import fc from "fast-check";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
-import { keepDrill } from "../../providers/backup/drill/collect-last-drills.ts";
+import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
 import { timeOfSet } from "../../providers/backup/sets.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
@@ -65,7 +65,12 @@ class BackupSite {
         this.files.push({ kind, host, set, archive, path, damaged: false });
       }
     if (boots === undefined || missing !== undefined) return;
-    await keepDrill(this.archive, { at: new Date().toISOString(), set, result: boots ? "passed" : "failed", says: "" });
+    await saveDrillResult(this.archive, {
+      at: new Date().toISOString(),
+      set,
+      result: boots ? "passed" : "failed",
+      says: "",
+    });
   }
 
   prune(current: string): Promise<void> {
@@ -278,8 +283,8 @@ test("random sequences of failures, damage and wrong clocks never delete the las
     const intact = (): TakenFile[] => site.files.filter((file) => !file.damaged && existsSync(file.archive));
     let booted = "";
     for (const [day, { clockError = 0, rots, ...night }] of all.entries()) {
-      const rotting = rots === undefined ? undefined : intact().at(-rots);
-      if (rotting !== undefined) damageFile(Object.assign(rotting, { damaged: true }).archive);
+      const corrupted = rots === undefined ? undefined : intact().at(-rots);
+      if (corrupted !== undefined) damageFile(Object.assign(corrupted, { damaged: true }).archive);
       const current = setOfDay(day + clockError, day.toString(16).padStart(6, "0"));
       await site.take(current, night);
       if (night.boots === true && night.missing === undefined) booted = current;

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { sshDriver } from "../../providers/actions/ssh-driver.ts";
 import { drillBackups } from "../../providers/backup/drill/apply-drill.ts";
-import { keepDrill, lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
-import { openProvedBackup, proveBackup } from "../../providers/backup/drill/collect-set.ts";
+import { saveDrillResult, lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
+import { openDrillFile, verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
 import { backupSetsOf, chooseBackupSet, laterSetName, timeOfSet } from "../../providers/backup/sets.ts";
 import { lastCompleteBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
@@ -70,15 +70,15 @@ test('reports "not tried" if the set is deleted during its drill', async () => {
 test("treats a size that is one byte off as damage, both for the stored file and for its decrypted content", async () => {
   const { archive, bytes } = taken("master", "m0", 1);
   const [listed = assert.fail()] = await storedBackups(folder);
-  const proved = await proveBackup(listed);
-  assert.equal(Buffer.concat(await (await openProvedBackup(proved, {})).toArray()).length, bytes);
+  const proved = await verifyDrillFile(listed);
+  assert.equal(Buffer.concat(await (await openDrillFile(proved, {})).toArray()).length, bytes);
   for (const wrong of [bytes - 1, bytes + 1])
-    await assert.rejects(
-      (await openProvedBackup({ ...proved, bytes: wrong }, {})).toArray(),
-      /is damaged: its content/,
-    );
+    await assert.rejects((await openDrillFile({ ...proved, bytes: wrong }, {})).toArray(), /is damaged: its content/);
   writeFileSync(`${archive}.json`, readFileSync(`${archive}.json`, "utf8").replace(`:${bytes},`, `:${bytes + 1},`));
-  await assert.rejects(proveBackup(listed), new RegExp(`it has ${bytes} bytes, and its manifest says ${bytes + 1}`));
+  await assert.rejects(
+    verifyDrillFile(listed),
+    new RegExp(`it has ${bytes} bytes, and its manifest says ${bytes + 1}`),
+  );
 });
 
 test("keeps both results of two simultaneous drills, and reports a damaged results file until a drill passes", async () => {
@@ -87,12 +87,12 @@ test("keeps both results of two simultaneous drills, and reports a damaged resul
     { ...summary, result: "passed" },
     { ...summary, result: "failed" },
   ] as const;
-  await Promise.all([keepDrill(folder, passed), keepDrill(folder, failed)]);
+  await Promise.all([saveDrillResult(folder, passed), saveDrillResult(folder, failed)]);
   assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
   writeFileSync(join(folder, "_drills.json"), '{"passed":');
-  await keepDrill(folder, failed);
+  await saveDrillResult(folder, failed);
   assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json was damaged/);
-  await keepDrill(folder, passed);
+  await saveDrillResult(folder, passed);
   assert.deepEqual(await lastDrillsIn(folder), { passed });
 });
 

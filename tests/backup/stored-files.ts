@@ -1,7 +1,7 @@
 /** Creates small fake backups, with the same names and manifests that a real run gives them. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type BackupKind, backupPlace } from "../../providers/formats/backup-names.ts";
+import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 
 /** Returns the name of a set taken at 02:15 on that day of January 2026. Days beyond 31 fall in later months. */
@@ -24,7 +24,7 @@ export function storeBackup(
   set: string,
 ) {
   const run = { directory: directory ?? "/backup", date: set.slice(0, 8), run: set.slice(9) };
-  const { file, folder, path } = backupPlace(kind, host, run);
+  const { file, folder, path } = backupLocation(kind, host, run);
   const archive = join(all, host, file);
   const takenAt = set.replace(/^(....)(..)(..)-.*/, "$1-$2-$3T02:15:00.000Z");
   const common = { path, archive, sha256: sha256Hex(file), bytes: file.length, takenAt };

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isLeaving } from "../../providers/engine/model/change-hosts.ts";
-import { notesOnReturn } from "../../providers/resources/ansible-inventory/plan-return.ts";
+import { inventoryReturnNotes } from "../../providers/resources/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../providers/resources/ansible-inventory/plan.ts";
 import { preflightTexts as judge } from "../support/preflight.ts";
 import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../support/world.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
-const judgedInventory = (text: string, before: Readonly<Record<string, string>> | undefined = mastersOf(4)) =>
+const templateNotes = (text: string, before: Readonly<Record<string, string>> | undefined = mastersOf(4)) =>
   judge({ ...world, inventory: inventoryOfFile("/h", text) }, change, before).notes.filter((message) =>
     /template/.test(message),
   );
@@ -18,7 +18,7 @@ describe("an ansible_host that is a template", () => {
 
   it("does not prevent the removal of a host that is listed by its name", () => {
     const text = `${inventoryText(4)}[x]\nmaster-3.example.com ansible_host="{{ lookup('dig', inventory_hostname) }}"\n`;
-    assert.deepEqual(judgedInventory(text), []);
+    assert.deepEqual(templateNotes(text), []);
     const [step] = planInventory({ ...world, inventory: inventoryOfFile("/h", text) }, change);
     assert.equal(step?.do === "edit-inventory" && step.edit.after, `${inventoryText(3)}[x]\n`);
   });
@@ -28,7 +28,7 @@ describe("an ansible_host that is a template", () => {
       `${alias}[x]\nm3 ansible_host="{{ canary }}"\n`,
       `${alias}[x]\nm3\n[x:vars]\nansible_host={{ canary }}\n`,
     ]) {
-      const [note, ...none] = judgedInventory(text);
+      const [note, ...none] = templateNotes(text);
       assert.match(
         note ?? "",
         /^this machine: the inventory has master-3\.example\.com by no name or address, and the ansible_host of m3 is a template \(\{\{ … \}\}\)/,
@@ -41,9 +41,9 @@ describe("an ansible_host that is a template", () => {
 
   it("is not reported if the host has already left, or if the address is not a template", () => {
     const text = `${alias}[x]\nm3 ansible_host="{{ canary }}"\n`;
-    assert.deepEqual(judgedInventory(text, mastersOf(3)), []);
-    assert.deepEqual(judgedInventory(`${alias}[x]\nm3 ansible_host=${masterAddress(3)}\n`), []);
-    assert.deepEqual(judgedInventory(alias), []);
+    assert.deepEqual(templateNotes(text, mastersOf(3)), []);
+    assert.deepEqual(templateNotes(`${alias}[x]\nm3 ansible_host=${masterAddress(3)}\n`), []);
+    assert.deepEqual(templateNotes(alias), []);
     assert.equal(isLeaving(master(3), change), true);
   });
 });
@@ -55,7 +55,7 @@ it("a master left in [new_masters] by a scale-up must be moved manually, and is 
   const remedy =
     /move its line from \[new_masters\] \(line 2\) to \[masters\], and from \[new_nodes\] \(line 4\) to \[nodes\]$/;
   assert.match(judge(left, steady.change, undefined).refusals.join("\n"), remedy);
-  assert.match(notesOnReturn(left, steady.change).join("\n"), remedy);
+  assert.match(inventoryReturnNotes(left, steady.change).join("\n"), remedy);
 });
 
 it("a duplicate YAML variable is reported with its lines, the last value wins, and both lines are kept", () => {

@@ -4,36 +4,45 @@ import { describe, it } from "node:test";
 import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
-import { type JudgementInTexts, preflightTexts as judge } from "../support/preflight.ts";
-import { masterAddress, mastersOf, removalPlanOf, swap, withBalancer, withMasterConfig } from "../support/world.ts";
+import { type ResultWithMessages, preflightTexts as judge } from "../support/preflight.ts";
+import {
+  masterAddress,
+  mastersOf,
+  removalPlanOf,
+  replaceOrThrow,
+  withBalancer,
+  withHaproxyConfig,
+} from "../support/world.ts";
 
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const four = mastersOf(4);
 const { world, change } = removalPlanOf(4, [3]);
 const entry = change.settings.loadBalancers[lb0];
 assert.ok(entry?.kind === "haproxy");
-const at0 = entry;
-const judged = (state: World, wanted: Change = change): JudgementInTexts => judge(state, wanted, four);
+const lb0Settings = entry;
+const resultFor = (state: World, wanted: Change = change): ResultWithMessages => judge(state, wanted, four);
 const lb = (patch: Partial<BalancerFacts>, name = lb0): World => withBalancer(world, name, patch);
 const declared = (more: object): Change => ({
   ...change,
   settings: {
     ...change.settings,
-    loadBalancers: { ...change.settings.loadBalancers, [lb0]: { ...at0, ...more } },
+    loadBalancers: { ...change.settings.loadBalancers, [lb0]: { ...lb0Settings, ...more } },
   },
 });
 
 describe("the API through a load balancer", () => {
   const remedy = "repair it first, or name where it does in openshift-masters:loadBalancers.lb-0.example.com.api";
   it("gets a temporary refusal with advice if it does not respond", () => {
-    const { refusals, passing } = judged(lb({ through: { ready: false, asked: "/healthz/ready", seen: "HTTP 503" } }));
+    const { refusals, passing } = resultFor(
+      lb({ through: { ready: false, asked: "/healthz/ready", seen: "HTTP 503" } }),
+    );
     assert.deepEqual(
       [refusals, passing],
       [[], [`${lb0}: the API does not answer through it at 192.168.55.5:8443 (/healthz/ready: HTTP 503): ${remedy}`]],
     );
   });
   it("gets a temporary refusal if nothing listens on the port", () => {
-    const { refusals, passing } = judged(
+    const { refusals, passing } = resultFor(
       lb({ listening: false, through: { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" } }),
     );
     assert.deepEqual(
@@ -45,19 +54,19 @@ describe("the API through a load balancer", () => {
     );
   });
   it("does not count as working if it responds but haproxy does not own the port", () =>
-    assert.match(judged(lb({ listening: false })).passing.join(), /nothing listens on that port/));
+    assert.match(resultFor(lb({ listening: false })).passing.join(), /nothing listens on that port/));
   it("is reported with haproxy's bind address if that differs from the probed address", () => {
-    const elsewhere = withMasterConfig(lb({ listening: false }), lb0, (text) =>
-      swap(text, "bind *:8443", "bind 10.0.0.9:443"),
+    const elsewhere = withHaproxyConfig(lb({ listening: false }), lb0, (text) =>
+      replaceOrThrow(text, "bind *:8443", "bind 10.0.0.9:443"),
     );
     assert.match(
-      judged(elsewhere).passing.join(),
+      resultFor(elsewhere).passing.join(),
       /\(nothing listens on that port; it binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\): repair it first/,
     );
   });
   it("is probed at the address in the `api` setting", () =>
     assert.match(
-      judged(
+      resultFor(
         lb({ through: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
         declared({ api: "api.example.com:443" }),
       ).passing.join(),
@@ -68,18 +77,18 @@ describe("the API through a load balancer", () => {
 describe("a systemd unit that does not run haproxy is refused", () => {
   for (const program of ["/usr/bin/docker", "/usr/bin/podman", "/usr/sbin/haproxy-systemd-wrapper", "/opt/nohaproxy"])
     it(program, () =>
-      assert.deepEqual(judged(lb({ program })).refusals, [
+      assert.deepEqual(resultFor(lb({ program })).refusals, [
         `${lb0}: the unit haproxy runs ${program}, not haproxy itself: name the right unit, or declare it as \`kind: command\``,
       ]),
     );
   for (const program of ["haproxy", "/usr/sbin/haproxy", "/opt/rh/rh-haproxy18/root/usr/sbin/haproxy"])
-    it(`${program} is accepted as haproxy`, () => assert.deepEqual(judged(lb({ program })).refusals, []));
+    it(`${program} is accepted as haproxy`, () => assert.deepEqual(resultFor(lb({ program })).refusals, []));
   it("control characters in the program's name are escaped", () =>
-    assert.match(judged(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J, not haproxy/));
+    assert.match(resultFor(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J, not haproxy/));
 });
 
 describe("warnings about reloads", () => {
-  const notes = (state: World, name = lb0): string[] => judged(state).notes.filter((note) => note.startsWith(name));
+  const notes = (state: World, name = lb0): string[] => resultFor(state).notes.filter((note) => note.startsWith(name));
   it("there is no note if the workers keep the sockets", () =>
     assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
   it("there is a note without workers and without `expose-fd listeners`", () =>
@@ -88,14 +97,14 @@ describe("warnings about reloads", () => {
     ]));
   it("there is no note with `expose-fd listeners`, unless that line is commented out", () => {
     assert.deepEqual(notes(lb({ workers: false }, lb1), lb1), []);
-    const commented = withMasterConfig(lb({ workers: false }), lb0, (text) =>
-      swap(text, "    stats socket", "    # stats socket /x expose-fd listeners\n    stats socket"),
+    const commented = withHaproxyConfig(lb({ workers: false }), lb0, (text) =>
+      replaceOrThrow(text, "    stats socket", "    # stats socket /x expose-fd listeners\n    stats socket"),
     );
     assert.equal(notes(commented).length, 1);
   });
   it("there is no note if the configuration has `master-worker`", () => {
-    const changedWorld = withMasterConfig(lb({ workers: false }), lb0, (text) =>
-      swap(text, "    daemon\n", "    master-worker\n"),
+    const changedWorld = withHaproxyConfig(lb({ workers: false }), lb0, (text) =>
+      replaceOrThrow(text, "    daemon\n", "    master-worker\n"),
     );
     assert.deepEqual(notes(changedWorld), []);
   });
@@ -128,24 +137,29 @@ describe("each remaining master must be removable from its pools for a restart",
       `^${name.replaceAll(".", "\\.")}: /etc/haproxy/haproxy\\.cfg line \\d+ \\(backend atomic-openshift-api\\) names master-1\\.example\\.com between \\.if and \\.endif; edit that block by hand$`,
     );
   it("a line between .if and .endif is refused if disabling it needs a reload", () => {
-    const { refusals } = judged(withMasterConfig(world, lb0, conditional));
+    const { refusals } = resultFor(withHaproxyConfig(world, lb0, conditional));
     assert.equal(refusals.length, 1);
     assert.match(refusals[0] ?? "", refusal(lb0));
   });
   it("such a line is accepted if the stats socket has admin level", () =>
-    assert.deepEqual(judged(withMasterConfig(world, lb1, conditional)).refusals, []));
+    assert.deepEqual(resultFor(withHaproxyConfig(world, lb1, conditional)).refusals, []));
   it("such a line is refused despite an admin socket if haproxy runs several processes", () => {
-    const { refusals } = judged(
-      withMasterConfig(world, lb1, (text) => swap(conditional(text), "    daemon\n", "    daemon\n    nbproc 2\n")),
+    const { refusals } = resultFor(
+      withHaproxyConfig(world, lb1, (text) =>
+        replaceOrThrow(conditional(text), "    daemon\n", "    daemon\n    nbproc 2\n"),
+      ),
     );
     assert.match(refusals.join("\n"), refusal(lb1));
   });
   it("such a line is accepted if no host leaves, because nothing restarts", () =>
-    assert.deepEqual(judge(withMasterConfig(world, lb0, conditional), removalPlanOf(4, []).change, four).refusals, []));
+    assert.deepEqual(
+      judge(withHaproxyConfig(world, lb0, conditional), removalPlanOf(4, []).change, four).refusals,
+      [],
+    ));
   it("the only server of a pool is refused once, whether it would be drained or disabled", () => {
     const alone = `backend other\n    server a ${masterAddress(1)}:8443 check\n`;
     for (const balancer of [lb0, lb1]) {
-      const { refusals } = judged(withMasterConfig(world, balancer, (text) => text + alone));
+      const { refusals } = resultFor(withHaproxyConfig(world, balancer, (text) => text + alone));
       assert.equal(refusals.length, 1, refusals.join("\n"));
       assert.match(refusals[0] ?? "", /^lb-\d\S+: master-1\S+ would be the only master that serves backend other, /);
     }
@@ -165,33 +179,35 @@ describe("haproxy's configuration check", () => {
         ]),
       ),
     }));
-    assert.deepEqual(judged(state).refusals, [
+    assert.deepEqual(resultFor(state).refusals, [
       `${lb0}: haproxy does not accept its own configuration ${files.join(", ")} as it is now: [ALERT] b.cfg:3; repair it first`,
     ]);
   });
 });
 
 describe("a server that was taken out of service at run time", () => {
-  const with1 = (status: string, text = (whole: string) => whole): World =>
-    withBalancer(withMasterConfig(world, lb1, text), lb1, ({ stats }) => ({
+  const withStatus = (status: string, text = (whole: string) => whole): World =>
+    withBalancer(withHaproxyConfig(world, lb1, text), lb1, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status } : row)),
     }));
-  const messageFrom = (state: World): string => judged(state).notes.join();
+  const notesText = (state: World): string => resultFor(state).notes.join();
   for (const status of ["MAINT", "DRAIN"])
     it(`in state ${status} gets a note that a reload puts it back into service`, () => {
       assert.match(
-        messageFrom(with1(status)),
+        notesText(withStatus(status)),
         /lb-1\.example\.com: master1 of backend atomic-openshift-api was taken out of service at run time; a reload puts it back: mark it `disabled` in \/etc\/haproxy\/haproxy\.cfg/,
       );
-      assert.deepEqual(judged(with1(status)).refusals, []);
+      assert.deepEqual(resultFor(withStatus(status)).refusals, []);
     });
   it("gets no note if the file disables it too, or if it is in service", () => {
     assert.doesNotMatch(
-      messageFrom(
-        with1("MAINT", (text) => swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")),
+      notesText(
+        withStatus("MAINT", (text) =>
+          replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled"),
+        ),
       ),
       /at run time/,
     );
-    assert.doesNotMatch(messageFrom(world), /at run time/);
+    assert.doesNotMatch(notesText(world), /at run time/);
   });
 });

@@ -4,20 +4,20 @@ import { describe, it } from "node:test";
 import { checkLoneServers } from "../../providers/checks/load-balancers.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
 import { planMasterConfig } from "../../providers/resources/master-config/plan.ts";
-import { inTexts } from "../support/preflight.ts";
-import { changeWithout, master, masterAddress, mastersOf, removalPlanOf, withMasterConfig } from "../support/world.ts";
+import { withRefusalMessages } from "../support/preflight.ts";
+import { changeWithout, master, masterAddress, mastersOf, removalPlanOf, withHaproxyConfig } from "../support/world.ts";
 
 const lb1 = "lb-1.example.com";
 const line = (n: number, more = ""): string => `    server m${n} ${masterAddress(n)}:8443 check${more}\n`;
 /** Returns a world in which lb-1 has an additional pool. */
 const withPool = (name: string, ...lines: readonly string[]): World =>
-  withMasterConfig(
+  withHaproxyConfig(
     removalPlanOf(4, [3]).world,
     lb1,
     (text) => `${text}\nlisten ${name}\n    bind *:18443\n${lines.join("")}`,
   );
 const refusals = (world: World, change: Change): readonly string[] =>
-  inTexts(checkLoneServers(world, change, mastersOf(4))).refusals ?? [];
+  withRefusalMessages(checkLoneServers(world, change, mastersOf(4))).refusals ?? [];
 
 describe("a pool that only one remaining master would serve", () => {
   const { change } = removalPlanOf(4, [3]);

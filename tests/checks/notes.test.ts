@@ -6,8 +6,8 @@ import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
 import { preflightTexts as judge } from "../support/preflight.ts";
 import {
-  archivedAuthorityOf,
-  authorityFactsAt,
+  archivedCaOf,
+  caFactsAt,
   changeWithout,
   healthyWorld,
   master,
@@ -37,7 +37,7 @@ describe("the note about a host that is gone", () => {
     ]);
   });
   it("shows the archive from which a CA is taken", () => {
-    const archive = archivedAuthorityOf([authorityFactsAt(serialPath, "1F"), authorityFactsAt(etcdPath, "0A")]);
+    const archive = archivedCaOf([caFactsAt(serialPath, "1F"), caFactsAt(etcdPath, "0A")]);
     const [note = ""] = notesOf(
       checkGoneHosts,
       { ...without(0), archives: { [master(0)]: [archive] } },

@@ -18,14 +18,14 @@ import {
 } from "../support/world.ts";
 
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
-const counts = ["below-three-masters", "even-members"];
+const memberCountRisks = ["below-three-masters", "even-members"];
 const notReady = { ready: false, asked: "/healthz/ready", seen: "HTTP 500" };
 
 /** Marks master `n` as DOWN in the pools, and removes it from the kubernetes service. */
 const withoutApi = (world: World, n: number): World =>
   [lb0, lb1].reduce(
-    (now, name) =>
-      withBalancer(now, name, ({ stats }) => ({
+    (current, name) =>
+      withBalancer(current, name, ({ stats }) => ({
         stats: (stats ?? []).map((row) => (row.server === `master${n}` ? { ...row, status: "DOWN" } : row)),
       })),
     withCluster(world, ({ endpoints }) => ({
@@ -85,10 +85,10 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
   [
     "etcd as a whole",
     (world) => {
-      const silent = [lb0, lb1].reduce((now, name) => withBalancer(now, name, { through: notReady }), world);
+      const silent = [lb0, lb1].reduce((current, name) => withBalancer(current, name, { through: notReady }), world);
       const off = { ...noEtcd, readiness: notReady };
       const stopped = Object.keys(world.hosts).reduce(
-        (now, name, n) => withoutApi(withMaster(now, name, off), n),
+        (current, name, n) => withoutApi(withMaster(current, name, off), n),
         silent,
       );
       return { ...stopped, cluster: { unreachable: "no API answers" } };
@@ -112,7 +112,7 @@ describe("one fault gives one refusal", () => {
   for (const [what, broken, reason] of causes)
     for (const [count, acknowledge] of [
       [4, []],
-      [3, counts],
+      [3, memberCountRisks],
     ] as const)
       it(`${what}, with ${count} masters`, () => {
         const { world, change } = removalPlanOf(count, [count - 1], acknowledge);
@@ -125,13 +125,13 @@ describe("one fault gives one refusal", () => {
   it("the broken master itself may be retired", () => {
     const { world, change } = removalPlanOf(4, [1]);
     const before = allWithRole(change, "master");
-    const judged = judge(surveyed(withMaster(world, master(1), noEtcd), [1]), change, before);
-    assert.deepEqual([...judged.refusals, ...judged.passing], []);
+    const result = judge(surveyed(withMaster(world, master(1), noEtcd), [1]), change, before);
+    assert.deepEqual([...result.refusals, ...result.passing], []);
   });
 
   it("retiring the broken masters is not offered if etcd has lost its quorum", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const two = [1, 2].reduce((now, n) => withMaster(now, master(n), noEtcd), world);
+    const two = [1, 2].reduce((current, n) => withMaster(current, master(n), noEtcd), world);
     const { refusals } = judge(two, change, allWithRole(change, "master"));
     assert.equal(refusals.length, 3, refusals.join("\n"));
     assert.ok(refusals.every((message) => !message.includes("instead")));

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, it } from "node:test";
-import { effectiveAssignment, unmarkedNotes } from "../../providers/formats/shell-assignments.ts";
-import { PlayedHost } from "../support/fake-host.ts";
+import { effectiveAssignment, findUnmarkedComments } from "../../providers/formats/shell-assignments.ts";
+import { FakeShellHost } from "../support/fake-host.ts";
 import { preflightTexts } from "../support/preflight.ts";
 import { master, mastersOf, removalPlanOf, withFile } from "../support/world.ts";
 
-const host = new PlayedHost();
+const host = new FakeShellHost();
 after(() => host.remove());
 async function valueInBash(text: string): Promise<string> {
   host.file("etcd.conf", text);
@@ -27,7 +27,7 @@ for (const note of [
     const text = `${note}\nKEY=a,b\n${note}\n`;
     assert.deepEqual([effectiveAssignment(text, "KEY")?.value, await valueInBash(text)], ["a,b", "a,b"]);
     assert.deepEqual(
-      unmarkedNotes(text),
+      findUnmarkedComments(text),
       [1, 3].map((line) => ({ line, isHarmless: true })),
     );
   });
@@ -52,16 +52,16 @@ for (const lines of [
 for (const note of ["changed (Anna)", "don't touch", "do not edit", "ask Anna <anna@example.com>"])
   it(`a line that stops the shell is not reported as harmless: ${note}`, async () => {
     const text = `A=a\n${note}\nKEY=a\n`;
-    assert.deepEqual([unmarkedNotes(text), await valueInBash(text)], [[{ line: 2, isHarmless: false }], ""]);
+    assert.deepEqual([findUnmarkedComments(text), await valueInBash(text)], [[{ line: 2, isHarmless: false }], ""]);
   });
 
 it("shell code and multi-line values are not mistaken for comments", () =>
-  assert.deepEqual(unmarkedNotes('# a\n\nexport A="b\nc d"\nif true\nthen\n  B=1\nfi\nC=d,\\\ne\n'), []));
+  assert.deepEqual(findUnmarkedComments('# a\n\nexport A="b\nc d"\nif true\nthen\n  B=1\nfi\nC=d,\\\ne\n'), []));
 
 it("the preview shows the hosts, file and line, but never the text", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const noted = [0, 1, 3].reduce(
-    (now, n) => withFile(now, master(n), "etcdConf", (text) => `${text}\nLABCANARY see ETCD_INITIAL_CLUSTER\n`),
+    (current, n) => withFile(current, master(n), "etcdConf", (text) => `${text}\nLABCANARY see ETCD_INITIAL_CLUSTER\n`),
     world,
   );
   const { refusals, notes } = preflightTexts(noted, change, mastersOf(4));

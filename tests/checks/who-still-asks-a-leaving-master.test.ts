@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import {
   type HostLeftovers,
-  hostLeftovers,
+  parseHostLeftovers,
   hostLeftoversScript,
 } from "../../providers/cluster/leftovers/host-files.ts";
 import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
@@ -16,7 +16,7 @@ import { leavingPatterns } from "../../providers/engine/model/search-patterns.ts
 import type { World } from "../../providers/engine/model/world.ts";
 import { asMembers } from "../../providers/formats/roles.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
-import { PlayedHost } from "../support/fake-host.ts";
+import { FakeShellHost } from "../support/fake-host.ts";
 import { preflightTexts as judge } from "../support/preflight.ts";
 import {
   master,
@@ -28,7 +28,7 @@ import {
   withMaster,
 } from "../support/world.ts";
 
-const host = new PlayedHost(["wc", "find"]);
+const host = new FakeShellHost(["wc", "find"]);
 after(() => host.remove());
 
 const [admin, node, loopback] = [
@@ -38,18 +38,18 @@ const [admin, node, loopback] = [
 ];
 const noLeftovers: HostLeftovers = { named: [], unread: [], cut: "" };
 const staying = [1, 2, 3].map(master);
-const withLine = (server: string): string => `${server.replaceAll(".", "-")}:8443`;
+const clusterNameOf = (server: string): string => `${server.replaceAll(".", "-")}:8443`;
 
 /** Returns a kubeconfig for these servers. The current context uses the first one. */
 const kubeconfig = (...servers: string[]): string => `apiVersion: v1
 clusters:
-${servers.map((server) => `- cluster:\n    certificate-authority-data: LS0t\n    server: https://${server}:8443\n  name: ${withLine(server)}\n`).join("")}contexts:
-${servers.map((server) => `- context:\n    cluster: ${withLine(server)}\n    user: admin\n  name: ${server}\n`).join("")}current-context: ${servers[0] ?? ""}
+${servers.map((server) => `- cluster:\n    certificate-authority-data: LS0t\n    server: https://${server}:8443\n  name: ${clusterNameOf(server)}\n`).join("")}contexts:
+${servers.map((server) => `- context:\n    cluster: ${clusterNameOf(server)}\n    user: admin\n  name: ${server}\n`).join("")}current-context: ${servers[0] ?? ""}
 `;
 
 let roots = 0;
 /** Returns Preflight's result for retiring the first master, when the hosts in `on` have these files. */
-async function judged(
+async function resultFor(
   files: Readonly<Record<string, string>>,
   on: readonly string[] = staying,
   changed: (world: World) => World = (world) => world,
@@ -59,16 +59,16 @@ async function judged(
   const known = withObservedNames(world, change);
   const root = `root-${(roots += 1)}`;
   for (const [path, text] of Object.entries(files)) host.file(`${root}${path}`, text);
-  const looked = leavingPatterns(world, known);
+  const patterns = leavingPatterns(world, known);
   const { stdout } = await host.run(
     hostLeftoversScript(
-      looked.map(({ words }) => words),
+      patterns.map(({ words }) => words),
       host.at(root),
     ),
   );
-  const found = hostLeftovers(
+  const found = parseHostLeftovers(
     stdout,
-    looked.map(({ name }) => name),
+    patterns.map(({ name }) => name),
   );
   const hosts = Object.fromEntries(
     [...staying, "node-0.example.com"].map((name) => [name, on.includes(name) ? found : noLeftovers]),
@@ -84,16 +84,16 @@ describe("`oc` on the remaining masters", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
     `\`oc\` of a master that stays asks a master that leaves, and this program would lose the cluster half-way: ${admin}:5 on ${all}: ` +
-    `run \`KUBECONFIG=${admin} oc config set-cluster ${withLine(m0)} --server=https://lb-0.example.com:8443\` there`;
+    `run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\` there`;
   it("is refused, with the command that fixes it, if it points to the leaving master", async () =>
-    assert.deepEqual((await judged(copied)).refusals, [wanted]));
+    assert.deepEqual((await resultFor(copied)).refusals, [wanted]));
   it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
     const dead = (world: World): World => ({ ...unreachable(world, m0), cluster: { unreachable: "no route to host" } });
-    const { refusals, passing } = await judged(copied, staying, dead, [`host-gone:${m0}`]);
+    const { refusals, passing } = await resultFor(copied, staying, dead, [`host-gone:${m0}`]);
     assert.deepEqual([refusals, passing], [[wanted], []]);
   });
   it("only gets a note if the leaving master is a second, unused cluster in its kubeconfig", async () => {
-    const { refusals, notes } = await judged({
+    const { refusals, notes } = await resultFor({
       [admin]: kubeconfig("lb-0.example.com", m0),
       [node]: kubeconfig("lb-0.example.com", m0),
     });
@@ -102,83 +102,93 @@ describe("`oc` on the remaining masters", () => {
   });
   it("is refused if its kubeconfig mentions the leaving master and cannot be parsed", async () =>
     assert.match(
-      (await judged({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
+      (await resultFor({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
       /^`oc` of a master .*`KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify` shows it/,
     ));
   it("an admin kubeconfig on a host that is not a master is not refused", async () =>
-    assert.deepEqual((await judged(copied, ["node-0.example.com"])).refusals, []));
+    assert.deepEqual((await resultFor(copied, ["node-0.example.com"])).refusals, []));
   it("a controllers' kubeconfig that points to the leaving master is refused", async () =>
     assert.match(
-      (await judged({ [loopback]: kubeconfig(m0) })).refusals.join("\n"),
+      (await resultFor({ [loopback]: kubeconfig(m0) })).refusals.join("\n"),
       /^the API and the controllers of a master that stays ask .*`master-restart controllers`, one master at a time/,
     ));
 });
 
 describe("the advice for a remaining kubelet", () => {
-  const there = { [node]: kubeconfig(m0) };
+  const kubeletFiles = { [node]: kubeconfig(m0) };
   const server = async (changed: (world: World) => World, on: readonly string[] = ["node-0.example.com"]) =>
-    (await judged(there, on, changed)).refusals.map((message) => /--server=('[^']+'|[^`]+)`/.exec(message)?.[1]);
-  const served = (world: World, names: (n: number) => string[]): World =>
+    (await resultFor(kubeletFiles, on, changed)).refusals.map(
+      (message) => /--server=('[^']+'|[^`]+)`/.exec(message)?.[1],
+    );
+  const withCertNames = (world: World, names: (n: number) => string[]): World =>
     [1, 2, 3].reduce(
-      (now, n) =>
-        withMaster(now, master(n), { certificates: [{ path: apiCertificatePath, ends: undefined, names: names(n) }] }),
+      (current, n) =>
+        withMaster(current, master(n), {
+          certificates: [{ path: apiCertificatePath, ends: undefined, names: names(n) }],
+        }),
       world,
     );
 
   it("has a name from the masters' certificates, and the systemd unit to restart", async () =>
     assert.match(
-      (await judged(there, ["node-0.example.com"])).refusals.join("\n"),
+      (await resultFor(kubeletFiles, ["node-0.example.com"])).refusals.join("\n"),
       /^a kubelet that stays asks a master that leaves: .*:5 on node-0.* --server=https:\/\/lb-0\.example\.com:8443` there, then `systemctl restart origin-node`/,
     ));
   it("has the atomic-openshift-node unit on OCP", async () => {
     const service = { unit: "atomic-openshift-node", active: true, enabled: true, stale: false };
     const ocp = (world: World): World =>
-      Object.keys(world.hosts).reduce((now, name) => withMaster(now, name, { nodeService: service }), world);
-    assert.match((await judged(there, staying, ocp)).refusals.join("\n"), /`systemctl restart atomic-openshift-node`/);
+      Object.keys(world.hosts).reduce((current, name) => withMaster(current, name, { nodeService: service }), world);
+    assert.match(
+      (await resultFor(kubeletFiles, staying, ocp)).refusals.join("\n"),
+      /`systemctl restart atomic-openshift-node`/,
+    );
   });
 
-  const named = (url: string) => (world: World) =>
+  const withMasterUrl = (url: string) => (world: World) =>
     staying.reduce(
-      (now, name) =>
-        withFile(now, name, "masterConfig", (text) =>
+      (current, name) =>
+        withFile(current, name, "masterConfig", (text) =>
           text.replace("oauthConfig:\n", `oauthConfig:\n  masterURL: ${url}\n`),
         ),
       world,
     );
-  const gap = "'https://<name of the API>:8443'";
+  const placeholderUrl = "'https://<name of the API>:8443'";
   const table: [string, (world: World) => World, string][] = [
     [
       "the name and port of the masters' own configuration",
-      (world) => named("https://api.example.com:443")(served(world, () => ["api.example.com", "lb-0.example.com"])),
+      (world) =>
+        withMasterUrl("https://api.example.com:443")(
+          withCertNames(world, () => ["api.example.com", "lb-0.example.com"]),
+        ),
       "https://api.example.com:443",
     ],
     [
       "the leaving master is what all certificates have: no guess",
-      (world) => named(`https://${m0}:8443`)(served(world, () => [m0])),
-      gap,
+      (world) => withMasterUrl(`https://${m0}:8443`)(withCertNames(world, () => [m0])),
+      placeholderUrl,
     ],
     [
       "a name that one certificate lacks: no guess",
-      (world) => served(world, (n) => (n === 2 ? [] : ["lb-0.example.com"])),
-      gap,
+      (world) => withCertNames(world, (n) => (n === 2 ? [] : ["lb-0.example.com"])),
+      placeholderUrl,
     ],
     [
       "a load balancer's address that is in them",
-      (world) => served(world, () => ["192.168.55.5"]),
+      (world) => withCertNames(world, () => ["192.168.55.5"]),
       "https://192.168.55.5:8443",
     ],
     [
       "a certificate for all names of a domain",
-      (world) => served(world, () => ["*.example.com"]),
+      (world) => withCertNames(world, () => ["*.example.com"]),
       "https://lb-0.example.com:8443",
     ],
     [
       "a name for which another certificate is shown: no guess",
       (world) =>
         staying.reduce(
-          (now, name) =>
+          (current, name) =>
             withFile(
-              now,
+              current,
               name,
               "masterConfig",
               (text) =>
@@ -186,19 +196,21 @@ describe("the advice for a remaining kubelet", () => {
             ),
           world,
         ),
-      gap,
+      placeholderUrl,
     ],
   ];
   for (const [name, changed, url] of table) it(name, async () => assert.deepEqual(await server(changed), [url]));
 
   it("explains how to find a name if none could be verified", async () =>
     assert.match(
-      (await judged(there, ["node-0.example.com"], (world) => served(world, () => []))).refusals.join("\n"),
+      (await resultFor(kubeletFiles, ["node-0.example.com"], (world) => withCertNames(world, () => []))).refusals.join(
+        "\n",
+      ),
       /` there, where <name of the API> is one that .* `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` on master-1\.example\.com lists those, then `systemctl/,
     ));
   it("points a master's kubelet to its own API, whose certificate has that master's name", async () =>
     assert.deepEqual(
-      await server((world) => served(world, (n) => [m0, master(n)]), staying),
+      await server((world) => withCertNames(world, (n) => [m0, master(n)]), staying),
       staying.map((name) => `https://${name}:8443`),
     ));
 });
@@ -215,7 +227,7 @@ it("clients may keep using a master that only leaves etcd, and references to its
     "/etc/calico/calicoctl.cfg": `etcdEndpoints: https://${m0}:2379\n`,
   };
   const leaves = asMembers({ [m0]: masterAddress(0) });
-  const { refusals, left } = await judged(files, staying, undefined, [], {
+  const { refusals, left } = await resultFor(files, staying, undefined, [], {
     world,
     change: withLeaving({ ...change, settings }, leaves),
   });

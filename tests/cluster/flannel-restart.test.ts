@@ -5,19 +5,23 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { judgeRestart, restartAloneCommand, restartAloneScript } from "../../providers/cluster/flannel-restart.ts";
-import { nodeFacts } from "../../providers/cluster/master/facts.ts";
+import {
+  evaluateFlannelRestart,
+  flannelRestartCommand,
+  flannelRestartScript,
+} from "../../providers/cluster/flannel-restart.ts";
+import { parseNodeFacts } from "../../providers/cluster/master/facts.ts";
 import { renderSteps } from "../../providers/engine/pages/steps.ts";
 import { planFlannel } from "../../providers/resources/flannel-network/plan.ts";
-import { PlayedHost, shells } from "../support/fake-host.ts";
-import { nodeParts, probed, removalPlanOf } from "../support/world.ts";
+import { FakeShellHost, shells } from "../support/fake-host.ts";
+import { nodeParts, probeOutput, removalPlanOf } from "../support/world.ts";
 
 const docker = "docker.service";
 
 describe("the script", () => {
-  let host: PlayedHost;
+  let host: FakeShellHost;
   beforeEach(() => {
-    host = new PlayedHost(["mkdir", "rmdir"]);
+    host = new FakeShellHost(["mkdir", "rmdir"]);
     host.file("flanneld.service", "100");
     host.file(docker, "200");
     host.file("run/flannel/subnet.env", "FLANNEL_NETWORK=10.1.0.0/16\nFLANNEL_SUBNET=10.1.3.1/24\n");
@@ -43,31 +47,31 @@ esac`,
   });
   afterEach(() => host.remove());
 
-  const restarted = async (shell?: string) => {
+  const runRestart = async (shell?: string) => {
     // Tests must not write to the real /run.
-    const script = restartAloneScript([docker]).replaceAll("/run/", `${host.at("run")}/`);
+    const script = flannelRestartScript([docker]).replaceAll("/run/", `${host.at("run")}/`);
     const { stdout } = await host.run(script, shell);
     assert.equal(host.read("run/systemd/system/flanneld.service.d/zz-once.conf"), "");
     assert.equal(host.read("restart"), "on-failure\n");
-    return judgeRestart(stdout, [docker]);
+    return evaluateFlannelRestart(stdout, [docker]);
   };
 
   for (const shell of shells)
     it(`restarts flanneld while docker keeps running (${shell})`, async () => {
-      assert.deepEqual(await restarted(shell), {});
+      assert.deepEqual(await runRestart(shell), {});
       assert.deepEqual([host.read("flanneld.service"), host.read(docker)], ["101\n", "200"]);
       assert.deepEqual(
         host
           .read("told")
           .split("\n")
           .filter((line) => !line.startsWith("show") && line !== ""),
-        ["daemon-reload", restartAloneCommand.replace("systemctl ", ""), "daemon-reload"],
+        ["daemon-reload", flannelRestartCommand.replace("systemctl ", ""), "daemon-reload"],
       );
     });
 
   it("does not retry if flanneld fails to start, so docker keeps running", async () => {
     host.file("breaks", "");
-    const { failed, harm } = await restarted();
+    const { failed, harm } = await runRestart();
     assert.equal(harm, undefined);
     assert.match(
       failed ?? "",
@@ -78,48 +82,52 @@ esac`,
 
   it("does not restart flanneld if Restart=no cannot be set", async () => {
     host.file("deaf", "");
-    assert.match((await restarted()).failed ?? "", /^flanneld was not restarted: /);
+    assert.match((await runRestart()).failed ?? "", /^flanneld was not restarted: /);
     assert.equal(host.read("flanneld.service"), "100");
   });
 
   it("reports a disruption if docker was restarted anyway", async () => {
     host.file("old", "");
-    assert.match((await restarted()).harm ?? "", /^docker\.service did not run on .*journalctl -u flanneld -u docker/);
+    assert.match((await runRestart()).harm ?? "", /^docker\.service did not run on .*journalctl -u flanneld -u docker/);
   });
 
   it("reports a disruption if the subnet changed, and does not restart docker", async () => {
     host.file("renumbers", "");
-    assert.match((await restarted()).harm ?? "", /another subnet, 10\.1\.9\.1\/24 for 10\.1\.3\.1\/24: .*left to you/);
+    assert.match((await runRestart()).harm ?? "", /another subnet, 10\.1\.9\.1\/24 for 10\.1\.3\.1\/24: .*left to you/);
     assert.equal(host.read(docker), "200");
   });
 });
 
 it("does not report success if the output lacks docker's state", () => {
   const flanneld = (at: number) => `Id=flanneld.service\nActiveState=active\nActiveEnterTimestampMonotonic=${at}\n`;
-  const silent = probed({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
+  const silent = probeOutput({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
   for (const answer of ["", silent])
-    assert.match(judgeRestart(answer, [docker]).harm ?? "", /does not tell whether docker\.service ran on/);
+    assert.match(evaluateFlannelRestart(answer, [docker]).harm ?? "", /does not tell whether docker\.service ran on/);
 });
 
 describe("the units that restart with flanneld", () => {
   const state = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n";
-  const seen = (more: string) => nodeFacts(probed({ ...nodeParts("node-0", 4), "service:flanneld": state + more }));
+  const factsWith = (more: string) =>
+    parseNodeFacts(probeOutput({ ...nodeParts("node-0", 4), "service:flanneld": state + more }));
 
   it("are those that require it, are bound to it, or are part of it", () => {
     const all = "RequiredBy=docker.service\nBoundBy=a.service docker.service\nConsistsOf=b@x.service\n";
-    assert.deepEqual(seen(all).flanneld?.requiredBy, [docker, "a.service", "b@x.service"]);
-    assert.equal(seen("RequiredBy=\nBoundBy=\nConsistsOf=\n").flanneld?.requiredBy, undefined);
-    assert.equal(seen("RequiredBy=-x $(y) ../z\n").flanneld?.requiredBy, undefined);
+    assert.deepEqual(factsWith(all).flanneld?.requiredBy, [docker, "a.service", "b@x.service"]);
+    assert.equal(factsWith("RequiredBy=\nBoundBy=\nConsistsOf=\n").flanneld?.requiredBy, undefined);
+    assert.equal(factsWith("RequiredBy=-x $(y) ../z\n").flanneld?.requiredBy, undefined);
   });
 
   it("are not restarted by the plan; hosts without such units get a plain restart", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const name = Object.keys(world.nodes)[0] ?? "";
-    const tied = { ...world, nodes: { ...world.nodes, [name]: seen("RequiredBy=docker.service\n") } };
-    const steps = planFlannel(tied, change).filter((step) => step.do === "restart-flannel");
+    const withDependency = { ...world, nodes: { ...world.nodes, [name]: factsWith("RequiredBy=docker.service\n") } };
+    const steps = planFlannel(withDependency, change).filter((step) => step.do === "restart-flannel");
     assert.deepEqual(
       steps.map(({ spares, commands }) => [spares, commands]),
-      [...[0, 1, 2].map(() => [undefined, ["systemctl restart flanneld.service"]]), [[docker], [restartAloneCommand]]],
+      [
+        ...[0, 1, 2].map(() => [undefined, ["systemctl restart flanneld.service"]]),
+        [[docker], [flannelRestartCommand]],
+      ],
     );
     assert.match(
       renderSteps(steps),

@@ -7,7 +7,7 @@ import { projectText } from "../../commands/init/files.ts";
 import { bundleCli } from "./bundle-cli.ts";
 
 const cli = await bundleCli();
-export const cliWords = [cli.entry];
+export const cliArgs = [cli.entry];
 
 export interface CliResult {
   readonly status: number | null;
@@ -15,10 +15,10 @@ export interface CliResult {
   readonly stderr: string;
 }
 
-export function runCli(words: readonly string[], more: Readonly<Record<string, string>> = {}): CliResult {
+export function runCli(args: readonly string[], more: Readonly<Record<string, string>> = {}): CliResult {
   const env = { ...process.env, PULUMI_STACK: undefined, NODE_COMPILE_CACHE: cli.compileCache, ...more };
   const options = { encoding: "utf8", env, maxBuffer: 2 ** 26 } as const;
-  const { status, stdout, stderr } = spawnSync(process.execPath, [...cliWords, ...words], options);
+  const { status, stdout, stderr } = spawnSync(process.execPath, [...cliArgs, ...args], options);
   return { status, stdout, stderr };
 }
 

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { planDifferences } from "../../commands/approved.ts";
 import { diagnosisHtml, diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import {
-  answerFor,
+  checkRetirement,
   diagnosisSchema,
   hostStates,
   noChangeOf,
@@ -19,13 +19,13 @@ import { recordHtml } from "../../commands/documents/record-html.ts";
 import { changedFiles } from "../../providers/engine/lifecycle/approval.ts";
 import { leavingHostNames, leavingNodes } from "../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
-import { standingNow } from "../../providers/engine/pages/cluster-status.ts";
+import { describeCurrentStatus } from "../../providers/engine/pages/cluster-status.ts";
 import { type PlanDocument, planDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
 import { planOf } from "../engine/pages/plan.ts";
 import {
   fileFactsOf,
@@ -187,12 +187,12 @@ describe("the doctor command", () => {
   const found = (count: number, seen = healthyWorld(count)) => {
     const settings = checkSettings(settingsWith(mastersOf(count)));
     const asked = Object.keys(settings.masters).map((name) => ({ name, change: retirementOf(name, settings) }));
-    const answers = asked.map(({ name, change }) => answerFor(name, seen, change, () => 5));
+    const answers = asked.map(({ name, change }) => checkRetirement(name, seen, change, () => 5));
     const [unchanged, made] = [noChangeOf(settings), new Date(probedAt * 1000)];
     return {
       format: 1 as const,
       made: made.toISOString(),
-      standing: standingNow(seen, unchanged),
+      standing: describeCurrentStatus(seen, unchanged),
       hosts: hostStates(seen, unchanged, { "master-1.example.com": (probedAt - 3 * 86_400) * 1000 }),
       masters: answers,
       ...driftAndCertificates({}, { expiring: [], requests: [], unchecked: [] }, made),
@@ -226,7 +226,7 @@ describe("the doctor command", () => {
       const settings = { ...checkSettings(settingsWith(mastersOf(4))), nodes: {}, retireNodes };
       const asked = retirementOf(master(3), settings);
       assert.deepEqual([leavingHostNames(asked), leavingNodes(asked)], [[master(3)], {}]);
-      return answerFor(master(3), { ...healthyWorld(4), nodes: {} }, asked, () => 5);
+      return checkRetirement(master(3), { ...healthyWorld(4), nodes: {} }, asked, () => 5);
     };
     assert.equal(answerWith(true).answer, "yes");
     assert.deepEqual(answerWith(true), answerWith(false));
@@ -300,7 +300,7 @@ it("the evidence page shows who ran which plan, the steps, and the previous atte
       },
       { kind: "run", state: "end", result, seconds: 3 },
     ].map((line) => JSON.stringify({ at: "2026-12-20T10:00:00Z", run, ...line }));
-  const { runs } = readRecord([...of("a", "failed"), ...of("b", "done", { plan: "7f3a-91c2-0b5d" })]);
+  const { runs } = parseRecord([...of("a", "failed"), ...of("b", "done", { plan: "7f3a-91c2-0b5d" })]);
   const [first, second] = runs;
   assert.ok(first !== undefined && second !== undefined);
   const backups = [{ host: "m-0", archive: "/srv/a.tar.gz", sha256: "f".repeat(64), bytes: 7 }];

@@ -9,7 +9,7 @@ import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
 import { lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
 import { type BootedSet, type DrillReport, drillSchema, drillSummaryOf } from "../../providers/backup/drill/report.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 
 const booted: BootedSet = {
@@ -124,7 +124,7 @@ test("two attempts at a retirement stay together even with a nightly backup betw
     ...run("b", "done", { leaves: [], only: "backup" }),
     ...run("c", "done", { leaves: ["m"] }),
   ];
-  const { runs } = readRecord(lines);
+  const { runs } = parseRecord(lines);
   const evidence = evidenceOf(
     { lines, runs, archive: "/nonexistent", journals: undefined },
     runs[2] ?? assert.fail(),
@@ -135,7 +135,7 @@ test("two attempts at a retirement stay together even with a nightly backup betw
     ["a", "c"],
   );
   const nights = ["d", "e"].flatMap((id) => run(id, "failed", { leaves: [], only: "backup" }));
-  const failing = readRecord(nights).runs;
+  const failing = parseRecord(nights).runs;
   const sources = { lines: nights, runs: failing, archive: "/nonexistent", journals: undefined };
   assert.equal(evidenceOf(sources, failing[1] ?? assert.fail(), () => false).runs.length, 1, "a backup stands alone");
 });

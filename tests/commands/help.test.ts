@@ -4,25 +4,25 @@ import { test } from "node:test";
 import { backupCommandOptions } from "../../commands/backup.ts";
 import { doctorOptions } from "../../commands/doctor.ts";
 import { drillOptions } from "../../commands/drill.ts";
-import { helpByName, helpOfPulumi } from "../../commands/help.ts";
+import { helpByName, pulumiCommandHelp } from "../../commands/help.ts";
 import { lockOptions } from "../../commands/lock.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { recordOptions } from "../../commands/record.ts";
 import { restoreOptions } from "../../commands/restore.ts";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
-import { assertHelpEnding, cliSays } from "./help.ts";
+import { assertHelpEnding, cliOutput } from "./help.ts";
 
-for (const [name, help] of Object.entries(helpByName).filter(([name]) => !(name in helpOfPulumi)))
+for (const [name, help] of Object.entries(helpByName).filter(([name]) => !(name in pulumiCommandHelp)))
   test(`${name} --help ends with an example and the path of its page`, () => assertHelpEnding(name.split(" "), help));
 
 test("`help` lists every command, and accepts a command's name", () => {
-  const { lines } = cliSays("help");
+  const { lines } = cliOutput("help");
   for (const name of Object.keys(helpByName))
     assert.ok(
       lines.some((line) => line.startsWith(`  ${name} `)),
       name,
     );
-  assert.deepEqual(cliSays("help", "lock"), cliSays("lock", "--help"));
+  assert.deepEqual(cliOutput("help", "lock"), cliOutput("lock", "--help"));
 });
 
 test("each command accepts the arguments of its example", () => {
@@ -43,7 +43,7 @@ test("a refusal links to the command's page for a usage error, and otherwise to 
       `More in ${join(codeFolder, "docs/configure.md")}`,
     ],
   ] as const) {
-    const { status, lines } = cliSays(...words);
+    const { status, lines } = cliOutput(...words);
     assert.deepEqual([status, lines.at(-1)], [1, end]);
   }
 });

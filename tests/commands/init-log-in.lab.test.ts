@@ -7,7 +7,7 @@ import { configText } from "../../commands/init/files.ts";
 import { findProjectSetup } from "../../commands/init/setup.ts";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
-import { type Settings, ownLogInOf } from "../../providers/formats/settings.ts";
+import { type Settings, hostLoginSettings } from "../../providers/formats/settings.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
 import { keygen, startSshd, testUser } from "../remote/sshd.ts";
@@ -31,7 +31,7 @@ async function workingSettings(connectionsNeeded: number, inventory?: string): P
   try {
     for (const [name, { address }] of Object.entries(settings.masters))
       await connections
-        .host({ name, address, logIn: ownLogInOf(settings, name) })
+        .host({ name, address, logIn: hostLoginSettings(settings, name) })
         .ask(":", { what: "asking", deadline: 60 });
   } finally {
     await connections.close();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
-import { type AskedHost, clusterAddress } from "../../commands/init/addresses.ts";
+import { type QueriedHost, clusterAddress } from "../../commands/init/addresses.ts";
 import { configText } from "../../commands/init/files.ts";
 import { hostsOfInventory, scaleUpNotes } from "../../commands/init/hosts.ts";
 import { migratedState } from "../../commands/migrate.ts";
@@ -122,7 +122,7 @@ describe("a host's cluster address", () => {
     address,
     addresses: [address, ...more, "n"],
   });
-  const chosen = (more: Partial<AskedHost>, nodes: ClusterNode[], near?: string, served: string[] = []) =>
+  const chosen = (more: Partial<QueriedHost>, nodes: ClusterNode[], near?: string, served: string[] = []) =>
     clusterAddress(
       { own: undefined, ssh: "10.99.0.8", addresses: ["10.99.0.8", "172.17.0.1", "192.168.55.8"], ...more },
       { nodes, endpoints: { addresses: served, ports: {} } },

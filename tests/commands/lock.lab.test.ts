@@ -7,8 +7,8 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { lockOptions } from "../../commands/lock.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { lookAtHostLock } from "../../providers/remote/lock/inspect.ts";
-import { ownerInWords } from "../../providers/remote/lock/owner.ts";
+import { probeHostLock } from "../../providers/remote/lock/inspect.ts";
+import { describeOwner } from "../../providers/remote/lock/owner.ts";
 import { clearLockScript, lockPath } from "../../providers/remote/lock/script.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { FreezableLink, LockRun } from "../remote/lock/lock-run.ts";
@@ -35,11 +35,12 @@ after(async () => {
   await sshd.stop();
 });
 
-const askOnHost = async (script: string) => (await host.ask(script, { what: "looking", deadline: 30 })).stdout.trim();
-const free = () => askOnHost(sh`touch ${lockPath}; flock -w 20 ${lockPath} true`);
-const inode = () => askOnHost(sh`stat -c %i ${lockPath}`);
+const outputOnHost = async (script: string) =>
+  (await host.ask(script, { what: "looking", deadline: 30 })).stdout.trim();
+const free = () => outputOnHost(sh`touch ${lockPath}; flock -w 20 ${lockPath} true`);
+const inode = () => outputOnHost(sh`stat -c %i ${lockPath}`);
 
-function tool(...words: string[]): Promise<{ code: number | null; output: string }> {
+function runLockCli(...args: string[]): Promise<{ code: number | null; output: string }> {
   const config = join(sshd.folder, "Pulumi.test.yaml");
   const { clientKey: key } = sshd;
   const known = sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`);
@@ -57,7 +58,7 @@ function tool(...words: string[]): Promise<{ code: number | null; output: string
     script,
     "lock",
     "--quiet",
-    ...words,
+    ...args,
     "--config-file",
     config,
   ]);
@@ -71,7 +72,7 @@ function outputOf(child: ChildProcess): Promise<{ code: number | null; output: s
 }
 
 /** Starts a run that holds the lock, over a connection that can be made half-open. */
-async function owner(): Promise<{ run: LockRun; link: FreezableLink }> {
+async function startLockOwner(): Promise<{ run: LockRun; link: FreezableLink }> {
   const link = await new FreezableLink(sshd.port).listen();
   const settings = sshd.settings({ port: link.port, knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) });
   const run = new LockRun({ run: "a", masters: [{ name, address: "127.0.0.1", settings }] });
@@ -84,20 +85,20 @@ async function owner(): Promise<{ run: LockRun; link: FreezableLink }> {
 
 it("requires `show` or `clear`", () => {
   assert.deepEqual(lockOptions(["show"]), { verb: "show", stack: undefined, configFile: undefined, quiet: false });
-  for (const words of [[], ["free"], ["show", "clear"], ["--force", "clear"]])
-    assert.throws(() => lockOptions(words), { name: "Refusal", message: /usage: npm run lock -- show \| clear/ });
+  for (const args of [[], ["free"], ["show", "clear"], ["--force", "clear"]])
+    assert.throws(() => lockOptions(args), { name: "Refusal", message: /usage: npm run lock -- show \| clear/ });
 });
 
 it("both subcommands report a free lock", async () => {
-  assert.deepEqual(await tool("show"), { code: 0, output: `${name}: free\n` });
-  assert.deepEqual(await tool("clear"), { code: 0, output: `${name}: free\n` });
+  assert.deepEqual(await runLockCli("show"), { code: 0, output: `${name}: free\n` });
+  assert.deepEqual(await runLockCli("clear"), { code: 0, output: `${name}: free\n` });
 });
 
 describe("a lock that is held", () => {
   it("by a live run is shown but not cleared, and the run continues", async () => {
-    const { run } = await owner();
+    const { run } = await startLockOwner();
     const pid = run.child.pid ?? 0;
-    const shown = await tool("show");
+    const shown = await runLockCli("show");
     assert.equal(shown.code, 0);
     const [who, there, why] = shown.output.split("\n");
     assert.match(who ?? "", new RegExp(`^${name}: held by run a of \\S+@\\S+, process ${pid}, since 20\\S+Z$`));
@@ -109,7 +110,7 @@ describe("a lock that is held", () => {
       why,
       `  not to be cleared: its process ${pid} is on this machine and runs: wait until it has ended, or end it`,
     );
-    const cleared = await tool("clear");
+    const cleared = await runLockCli("clear");
     assert.deepEqual(
       [cleared.code, cleared.output.includes(`not cleared: its process ${pid}`)],
       [1, true],
@@ -119,48 +120,48 @@ describe("a lock that is held", () => {
   });
 
   it("by a killed run over a half-open connection is cleared by stopping the holder, never by deleting the file", async () => {
-    const { run, link } = await owner();
+    const { run, link } = await startLockOwner();
     const before = await inode();
     link.freeze();
     await run.end("SIGKILL");
-    const look = await lookAtHostLock(host);
+    const look = await probeHostLock(host);
     const holder = look.state === "held" ? look.holders : [];
     assert.equal(holder.length, 1, JSON.stringify(look));
-    const { code, output } = await tool("clear");
+    const { code, output } = await runLockCli("clear");
     assert.match(
       output,
       new RegExp(`cleared: process ${run.child.pid ?? 0} is no longer on this machine; its holder was ended`),
     );
     assert.equal(code, 0);
     assert.equal(
-      await askOnHost(sh`[ -e ${`/proc/${holder[0]?.pid ?? 0}`} ] && echo there; flock -n ${lockPath} echo free`),
+      await outputOnHost(sh`[ -e ${`/proc/${holder[0]?.pid ?? 0}`} ] && echo there; flock -n ${lockPath} echo free`),
       "free",
     );
     assert.equal(await inode(), before);
   });
 
   it("by an earlier version is reported, and cleared only once the other end has closed the connection", async () => {
-    const line = ownerInWords({ run: "old", user: "ops", host: "desk", pid: 1, since: "2026-11-30T00:00:00.000Z" });
+    const line = describeOwner({ run: "old", user: "ops", host: "desk", pid: 1, since: "2026-11-30T00:00:00.000Z" });
     // Earlier versions took the lock like this, so `cat` holds it too.
     const script = sh`exec 9>>${lockPath} || exit 1
 if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/null; : >${lockPath}; fi`;
     const theirs = new Connections(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
     const held = await theirs.host({ name, address: "127.0.0.1" }).hold(script, { what: "locking", deadline: 10 });
     assert.equal(held.line, "locked");
-    const refused = await tool("clear");
+    const refused = await runLockCli("clear");
     assert.match(
       refused.output,
       /held by run old of ops@desk, process 1.*\n.*process \d+ \(sh\), \d+ \(cat\).*\n {2}not cleared: an earlier version/,
     );
-    const look = await lookAtHostLock(host);
+    const look = await probeHostLock(host);
     assert.ok(look.state === "held" && look.link !== undefined);
     const stopped = await stopSshd(look.link.peer);
     try {
       await theirs.close();
-      const { code, output } = await tool("clear");
+      const { code, output } = await runLockCli("clear");
       assert.match(output, /\(CLOSE-WAIT\)\n {2}cleared: 127\.0\.0\.1:\d+ has closed the connection it came by/);
       assert.equal(code, 0);
-      assert.equal(await askOnHost(sh`flock -n ${lockPath} echo free`), "free");
+      assert.equal(await outputOnHost(sh`flock -n ${lockPath} echo free`), "free");
     } finally {
       for (const pid of stopped) process.kill(pid, "SIGCONT");
     }
@@ -169,7 +170,7 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
 
 /** Freezes the sshd processes of a connection. */
 async function stopSshd(peer: string): Promise<number[]> {
-  const sockets = await askOnHost(sh`ss -tnp | grep -F ${` ${peer} `} | grep sshd`);
+  const sockets = await outputOnHost(sh`ss -tnp | grep -F ${` ${peer} `} | grep sshd`);
   const pids = [...sockets.matchAll(/"sshd[^"]*",pid=(\d+)/g)].map(([, pid]) => Number(pid));
   assert.ok(pids.length > 0, sockets);
   for (const pid of pids) process.kill(pid, "SIGSTOP");
@@ -177,8 +178,8 @@ async function stopSshd(peer: string): Promise<number[]> {
 }
 
 it("does not clear a lock that changed after the check: another line, a reused pid, or a process without the file open", async () => {
-  const { run } = await owner();
-  const look = await lookAtHostLock(host);
+  const { run } = await startLockOwner();
+  const look = await probeHostLock(host);
   assert.ok(look.state === "held");
   const [holder] = look.holders;
   assert.ok(holder !== undefined);
@@ -194,7 +195,7 @@ it("does not clear a lock that changed after the check: another line, a reused p
     ],
   ];
   for (const [line, pid, start] of cases)
-    assert.equal(await askOnHost(clearLockScript(line, [{ pid, start }])), "changed");
+    assert.equal(await outputOnHost(clearLockScript(line, [{ pid, start }])), "changed");
   assert.equal((await run.told("prove")).did, "prove");
 });
 
@@ -203,7 +204,7 @@ it("reports a master that cannot be queried, and exits with an error", async () 
   const closed = Object.create(sshd, { port: { value: 1 } }) as Sshd;
   sshd = closed;
   try {
-    const { code, output } = await tool("show");
+    const { code, output } = await runLockCli("show");
     assert.match(
       output,
       /^master-1\.example\.com: cannot be told: looking at the lock on master-1\S* failed: no SSH connection/,

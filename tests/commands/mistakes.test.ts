@@ -10,7 +10,7 @@ import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
-import { cliWords, writeProject, runCli, stackText } from "./cli.ts";
+import { cliArgs, writeProject, runCli, stackText } from "./cli.ts";
 
 const project = writeProject({
   "Pulumi.prod.yaml": stackText(),
@@ -40,7 +40,7 @@ for (const [words, says] of mistakes)
   });
 
 test("a closed pipe ends the output quietly; a full disk is reported", async () => {
-  const words = [...cliWords, "plan", "--schema"];
+  const words = [...cliArgs, "plan", "--schema"];
   const child = spawn(process.execPath, words);
   child.stdout.destroy();
   const [stderr, [status]] = await Promise.all([text(child.stderr), once(child, "close") as Promise<[number]>]);

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readApprovedOption, upApproved } from "../../commands/approved.ts";
+import { parseApprovedOption, upApproved } from "../../commands/approved.ts";
 import { doctorOptions as doctorOrder } from "../../commands/doctor.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { planVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
@@ -30,9 +30,9 @@ test("parses the format, the output file and the stack", () => {
 
 test("--approved is removed from pulumi's arguments, and requires a preview", () => {
   for (const words of ["up --approved 7f3a --yes", "up --approved=7f3a --yes"])
-    assert.deepEqual(readApprovedOption(split(words)), { approved: "7f3a", rest: ["up", "--yes"] });
-  assert.throws(() => readApprovedOption(split("up --approved")), /takes the name of a plan/);
-  assert.throws(() => readApprovedOption(split("up -f --approved 7f3a")), /leave out --skip-preview/);
+    assert.deepEqual(parseApprovedOption(split(words)), { approved: "7f3a", rest: ["up", "--yes"] });
+  assert.throws(() => parseApprovedOption(split("up --approved")), /takes the name of a plan/);
+  assert.throws(() => parseApprovedOption(split("up -f --approved 7f3a")), /leave out --skip-preview/);
 });
 
 test("a preview that produces a different plan is refused, and the differences are shown", async (t) => {

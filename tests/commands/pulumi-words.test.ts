@@ -1,7 +1,7 @@
 /** Tests the options that `npm run pulumi` adds to the user's arguments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readableWords, stackWords, wantsMessage } from "../../commands/pulumi-words.ts";
+import { withDefaultOptions, stackArgs, needsHistoryMessage } from "../../commands/pulumi-words.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 
@@ -18,16 +18,16 @@ test("the summary stays on the screen, and the user's own options take precedenc
     ["login file:///a", "login file:///a"],
     ["", ""],
   ];
-  for (const [words, wanted] of cases) assert.deepEqual(readableWords(split(words)), split(wanted));
-  assert.deepEqual(readableWords(["up"], "retire m-3"), ["up", "--suppress-outputs", "--message", "retire m-3"]);
+  for (const [words, wanted] of cases) assert.deepEqual(withDefaultOptions(split(words)), split(wanted));
+  assert.deepEqual(withDefaultOptions(["up"], "retire m-3"), ["up", "--suppress-outputs", "--message", "retire m-3"]);
 });
 
 test("an update gets a generated message unless the user gives one", () => {
-  for (const words of ["up", "-s prod up --yes", "update"]) assert.ok(wantsMessage(split(words)), words);
+  for (const words of ["up", "-s prod up --yes", "update"]) assert.ok(needsHistoryMessage(split(words)), words);
   for (const words of ["up -m x", "up --message=x", "preview", "stack select up"])
-    assert.ok(!wantsMessage(split(words)), words);
+    assert.ok(!needsHistoryMessage(split(words)), words);
   for (const words of ["up -s prod", "up --stack=prod", "up -sprod", "-s=prod up", "-s a up --stack prod"])
-    assert.deepEqual(stackWords(split(words)), ["--stack", "prod"], words);
+    assert.deepEqual(stackArgs(split(words)), ["--stack", "prod"], words);
   for (const words of ["up", "up -m -sprod", "config set key -- -sprod"])
-    assert.deepEqual(stackWords(split(words)), [], words);
+    assert.deepEqual(stackArgs(split(words)), [], words);
 });

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { proveRecord } from "../../commands/recorded-lines.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
-import { runStory, runTable } from "../../providers/remote/record/show.ts";
+import { verifyRecord } from "../../commands/recorded-lines.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
+import { formatRunDetails, runTable } from "../../providers/remote/record/show.ts";
 import { type CliResult, writeProject, runCli, stackText } from "./cli.ts";
 import { nightlyRun, sealedRun } from "./sealed-run.ts";
 
@@ -43,7 +43,7 @@ test("two runs that got the same id on different days are two runs", () => {
 test("a run whose first line is missing is reported as altered, on the terminal and on the page", () => {
   const [first = "", ...rest] = retirement;
   for (const lines of [rest.slice(2), [first.slice(0, 60), ...rest], withoutSeals(rest)])
-    assert.match(proveRecord(lines).lines.join("\n"), /^ALTERED.*\n {2}120000-aaaaaa: its beginning is missing/);
+    assert.match(verifyRecord(lines).lines.join("\n"), /^ALTERED.*\n {2}120000-aaaaaa: its beginning is missing/);
   for (const words of [[], ["--html"]]) {
     const { status, stdout } = recordOf([first.slice(0, 60), ...rest], ...words);
     assert.equal(status, 1);
@@ -60,9 +60,9 @@ test("a run without seals is reported as altered if its version wrote seals, and
     ...["version 0.2.0", "version 0.12.0", "version 1.0.0", commit("b761816e")].map((program) => ({ program })),
     { program: `${commit("1234567")}+changes`, version: "0.13.0" },
   ])
-    assert.match(proveRecord(bare(begin)).lines.join("\n"), /^ALTERED.*\n.* has no seals, although its version/);
+    assert.match(verifyRecord(bare(begin)).lines.join("\n"), /^ALTERED.*\n.* has no seals, although its version/);
   for (const program of ["version 0.1.0", commit("3785390"), "unknown"]) {
-    const { good, sealed, lines } = proveRecord(bare({ program }));
+    const { good, sealed, lines } = verifyRecord(bare({ program }));
     assert.deepEqual([good, sealed, lines.length], [true, false, 1]);
   }
   for (const words of [[], ["--html"]]) {
@@ -117,10 +117,10 @@ test("a line with any field missing or replaced by a list still gives a table, a
     for (const key of Object.keys(JSON.parse(line) as object))
       for (const value of [undefined, [{}]]) {
         const lines = retirement.with(at, JSON.stringify({ ...(JSON.parse(line) as object), [key]: value }));
-        const { runs } = readRecord(lines);
+        const { runs } = parseRecord(lines);
         const run = runs[0] ?? assert.fail();
         assert.equal(runTable(runs, () => false).length, 2);
-        assert.match([...runStory(run, false, true)].join("\n"), /120000-aaaaaa/);
+        assert.match([...formatRunDetails(run, false, true)].join("\n"), /120000-aaaaaa/);
         const page = recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, run, () => false));
         // The last line has no seal after it.
         assert.match(page, at < retirement.length - 1 ? /ALTERED/ : /<h1>Retirement of m3/, `${at} ${key}`);

@@ -4,9 +4,9 @@ import { it } from "node:test";
 import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
 import { compareWithJournals } from "../../providers/remote/record/compare.ts";
-import { type RecordEntry, journalLineOf, recordLineOf } from "../../providers/remote/record/entries.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
-import { runStory, runTable } from "../../providers/remote/record/show.ts";
+import { type RecordEntry, formatJournalLine, formatRecordLine } from "../../providers/remote/record/entries.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
+import { formatRunDetails, runTable } from "../../providers/remote/record/show.ts";
 
 const begin = (run: string, nodes?: readonly string[]): RecordEntry => ({
   ...{ at: "2026-12-20T10:00:00Z", run, kind: "run", state: "begin", user: "root", machine: "vm", pid: 1 },
@@ -15,17 +15,17 @@ const begin = (run: string, nodes?: readonly string[]): RecordEntry => ({
 
 /** Renders the page of the last run. */
 function pageOf(lines: readonly string[]): string {
-  const { runs } = readRecord(lines);
+  const { runs } = parseRecord(lines);
   const last = runs.at(-1);
   assert.ok(last !== undefined);
   return recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, last, () => false));
 }
 
 it("the nodes appear in the table, the step list and the page, and a run without nodes mentions none", () => {
-  const lines = [begin("old"), begin("new", ["n-1"])].map(recordLineOf);
-  const { runs } = readRecord(lines);
+  const lines = [begin("old"), begin("new", ["n-1"])].map(formatRecordLine);
+  const { runs } = parseRecord(lines);
   assert.match(runTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
-  const [old, story] = runs.map((run) => [...runStory(run, false, false)].join("\n"));
+  const [old, story] = runs.map((run) => [...formatRunDetails(run, false, false)].join("\n"));
   assert.match(story ?? "", /^retired +n-1\nas nodes +n-1$/m);
   assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
   assert.match(pageOf(lines), /<h1>Retirement of the node n-1<\/h1>/);
@@ -33,7 +33,7 @@ it("the nodes appear in the table, the step list and the page, and a run without
 
 it("many nodes give a short title and a complete list, and still fit into one journal line", () => {
   const names = Array.from({ length: 80 }, (_, n) => `node-${n}.example.com`);
-  const [line, short] = [recordLineOf(begin("a", names)), journalLineOf(begin("a", names))];
+  const [line, short] = [formatRecordLine(begin("a", names)), formatJournalLine(begin("a", names))];
   assert.ok(short.length < line.length);
   for (const text of [line, short]) assert.match(pageOf([text]), /<h1>Retirement of the nodes node-0.* and 77 more</);
   assert.ok(pageOf([line]).includes(names.join(", ")));
@@ -41,17 +41,19 @@ it("many nodes give a short title and a complete list, and still fit into one jo
 });
 
 it("an unfinished run is an earlier attempt only if it was about one of the same nodes", () => {
-  const lines = [begin("a", ["n-9"]), begin("b", ["n-1", "n-2"]), begin("c", ["n-2"])].map(recordLineOf);
+  const lines = [begin("a", ["n-9"]), begin("b", ["n-1", "n-2"]), begin("c", ["n-2"])].map(formatRecordLine);
   assert.deepEqual(pageOf(lines).match(/(?<=<h2>Run )\w/g), ["b", "c"]);
 });
 
 it("every kind of change is listed in the table, the step list and the page", () => {
   const subject = { leaves: ["m-1"], members: ["m-2"], returns: ["m-3"], joins: ["m-4"], adopts: ["m-5"] };
-  const lines = [recordLineOf({ ...begin("a"), ...subject })];
-  const { runs } = readRecord(lines);
+  const lines = [formatRecordLine({ ...begin("a"), ...subject })];
+  const { runs } = parseRecord(lines);
   const changes = ["retired: m-1", "member removed: m-2", "returned: m-3", "member rejoined: m-4", "adopted: m-5"];
   assert.ok(runTable(runs, () => false)[1]?.includes(changes.join("; ")));
-  const story = runs.flatMap((run) => [...runStory(run, false, false)]).map((line) => line.replace(/ {2,}/, ": "));
+  const story = runs
+    .flatMap((run) => [...formatRunDetails(run, false, false)])
+    .map((line) => line.replace(/ {2,}/, ": "));
   for (const change of changes) assert.ok(story.includes(change), change);
   const page = pageOf(lines);
   assert.match(
@@ -63,6 +65,6 @@ it("every kind of change is listed in the table, the step list and the page", ()
 
 it("a journal's shortened line still has the members that rejoin and the masters that are adopted", () => {
   const names = Array.from({ length: 80 }, (_, n) => `node-${n}.example.com`);
-  const { runs } = readRecord([journalLineOf({ ...begin("a", names), ...{ joins: ["m-4"], adopts: ["m-5"] } })]);
+  const { runs } = parseRecord([formatJournalLine({ ...begin("a", names), ...{ joins: ["m-4"], adopts: ["m-5"] } })]);
   assert.deepEqual([runs[0]?.begin?.joins, runs[0]?.begin?.adopts], [["m-4"], ["m-5"]]);
 });

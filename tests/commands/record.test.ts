@@ -5,24 +5,24 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { recordOptions } from "../../commands/record.ts";
-import { type RecordEntry, recordLineOf } from "../../providers/remote/record/entries.ts";
+import { type RecordEntry, formatRecordLine } from "../../providers/remote/record/entries.ts";
 import { runCli, stackText, writeProject } from "./cli.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "record-tool-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 const archive = join(folder, "backups");
-const asked = (...words: string[]) => runCli(["record", "--quiet", ...words]);
+const runRecord = (...args: string[]) => runCli(["record", "--quiet", ...args]);
 const beginEntry = (run: string, pid: number, machine: string): RecordEntry => ({
   ...{ at: new Date().toISOString(), run, kind: "run", state: "begin", user: "root", machine, pid },
   ...{ program: "version 0", leaves: [], stays: [] },
 });
 const write = (...entries: RecordEntry[]) => {
   mkdirSync(archive, { recursive: true });
-  appendFileSync(join(archive, "transcript.jsonl"), entries.map((entry) => `${recordLineOf(entry)}\n`).join(""));
+  appendFileSync(join(archive, "transcript.jsonl"), entries.map((entry) => `${formatRecordLine(entry)}\n`).join(""));
 };
 
 test("handles an empty record and an invalid argument", () => {
-  const { status, stdout } = asked("--cwd", writeProject({ "Pulumi.prod.yaml": stackText() }));
+  const { status, stdout } = runRecord("--cwd", writeProject({ "Pulumi.prod.yaml": stackText() }));
   assert.deepEqual([status, stdout.startsWith("there is no record yet")], [0, true]);
   assert.throws(() => recordOptions(["--what"]), { name: "Refusal", message: /usage: npm run record/ });
   assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /one run at a time/ });
@@ -35,7 +35,7 @@ test("shows a run as in progress if its process exists, and as killed if the pid
     beginEntry("away", process.pid, "other"),
   );
   write({ ...beginEntry("reused", process.pid, hostname()), at: "2001-01-01T00:00:00.000Z" });
-  const { stdout } = asked("--archive", archive);
+  const { stdout } = runRecord("--archive", archive);
   assert.match(stdout, /^alive .* under way$/m);
   for (const run of ["killed", "away", "reused"])
     assert.match(stdout, new RegExp(`^${run} .* killed between two steps$`, "m"));
@@ -52,10 +52,10 @@ test("uses the stack's archive folder, and does not need its passphrase", () => 
   openshift-masters:backup: { archive: ${archive} }
 `,
   );
-  const { status, stdout, stderr } = asked("--config-file", config, "aliv");
+  const { status, stdout, stderr } = runRecord("--config-file", config, "aliv");
   assert.equal(status, 0, stderr);
   assert.match(stdout, /^run +alive$/m);
-  const unknown = asked("--config-file", config, "nobody");
+  const unknown = runRecord("--config-file", config, "nobody");
   assert.deepEqual(
     [unknown.status, unknown.stderr.split("\n")[0]],
     [1, "there is no run nobody in the record; `npm run record` lists them"],
@@ -65,8 +65,8 @@ test("uses the stack's archive folder, and does not need its passphrase", () => 
 test("lists fifty runs unless --all is given, and counts truncated lines", () => {
   write(...Array.from({ length: 60 }, (_, n) => beginEntry(`many-${n}`, 2 ** 22 + 1, hostname())));
   appendFileSync(join(archive, "transcript.jsonl"), '{"at"');
-  const { stdout } = asked("--archive", archive);
+  const { stdout } = runRecord("--archive", archive);
   assert.deepEqual([stdout.match(/^many-/gm)?.length, /^14 earlier runs/m.test(stdout)], [50, true]);
   assert.match(stdout, /^1 lines are cut short, or not ours$/m);
-  assert.equal(asked("--archive", archive, "--all").stdout.match(/^many-/gm)?.length, 60);
+  assert.equal(runRecord("--archive", archive, "--all").stdout.match(/^many-/gm)?.length, 60);
 });

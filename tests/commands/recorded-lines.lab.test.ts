@@ -9,10 +9,10 @@ import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { type JournalLines, proveRecord, readJournals, runsOnlyInJournals } from "../../commands/recorded-lines.ts";
+import { type JournalLines, verifyRecord, readJournals, runsOnlyInJournals } from "../../commands/recorded-lines.ts";
 import { transcriptLines } from "../../commands/transcript-file.ts";
-import { type Settings, settingsFrom } from "../../providers/formats/settings.ts";
-import { runEndInWords } from "../../providers/remote/record/read.ts";
+import { type Settings, readSettings } from "../../providers/formats/settings.ts";
+import { describeRunEnd } from "../../providers/remote/record/read.ts";
 import { type Recorder, RecordingRun, startRecorder } from "../remote/record/recorder.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "recorded-"));
@@ -33,7 +33,7 @@ before(async () => {
     nodes: { "node-2": { address: "127.0.0.2" } },
     inventory: { path: "./hosts" },
   };
-  settings = settingsFrom((key) => (config[key] === undefined ? undefined : JSON.stringify(config[key])));
+  settings = readSettings((key) => (config[key] === undefined ? undefined : JSON.stringify(config[key])));
   const run = new RecordingRun(join(folder, "archive"), recorder.sshd.settings());
   await run.begin();
   const host = run.host("node-1");
@@ -50,7 +50,8 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const proofInWords = (all: readonly string[], asked?: JournalLines): string => proveRecord(all, asked).lines.join("\n");
+const verificationText = (all: readonly string[], asked?: JournalLines): string =>
+  verifyRecord(all, asked).lines.join("\n");
 
 const asOfFirstRelease = (all: readonly string[]): string[] =>
   all.map((line) =>
@@ -59,20 +60,20 @@ const asOfFirstRelease = (all: readonly string[]): string[] =>
 
 describe("the record", () => {
   it("is intact and matches the journals, and a host that cannot be queried is reported", () => {
-    assert.deepEqual(proveRecord(lines), { good: true, sealed: true, lines: [] });
-    assert.equal(proveRecord(lines, journals).good, true);
+    assert.deepEqual(verifyRecord(lines), { good: true, sealed: true, lines: [] });
+    assert.equal(verifyRecord(lines, journals).good, true);
     assert.match(
-      proofInWords(lines, journals),
+      verificationText(lines, journals),
       /^7 lines in the journals of 1 host are the same in the record\nthe journal of node-2 could not be read: .*REFUSED/,
     );
   });
 
   it("reports if the journals no longer have a run, or if only they have it", () => {
     assert.equal(
-      proofInWords(lines, { lines: { a: [] }, silent: {} }),
+      verificationText(lines, { lines: { a: [] }, silent: {} }),
       "no journal of a host has lines of it any more",
     );
-    assert.match(proofInWords([], journals), /^the journals of 1 host alone have these lines/);
+    assert.match(verificationText([], journals), /^the journals of 1 host alone have these lines/);
   });
 
   const alterations: [what: string, alter: (all: string[]) => string[]][] = [
@@ -84,7 +85,7 @@ describe("the record", () => {
   ];
   for (const [what, alter] of alterations)
     it(`shows that ${what}`, () => {
-      const proof = proveRecord(alter(lines));
+      const proof = verifyRecord(alter(lines));
       assert.equal(proof.good, false);
       assert.match(
         proof.lines.join("\n"),
@@ -94,20 +95,23 @@ describe("the record", () => {
 
   it("is shown to be altered by the journals, even if all seals were removed too", () => {
     const without = asOfFirstRelease(lines).map((line) => line.replace('"exit":3', '"exit":0'));
-    assert.equal(proveRecord(without).good, true);
-    assert.match(proofInWords(without, journals), /DIFFERENT: the journals .*\n(?: {2}node-1, 095129-a1b2c3, .*\n)+/);
+    assert.equal(verifyRecord(without).good, true);
+    assert.match(
+      verificationText(without, journals),
+      /DIFFERENT: the journals .*\n(?: {2}node-1, 095129-a1b2c3, .*\n)+/,
+    );
   });
 
   it("is not reported as different if some lines could not be written", () => {
     const gap = lines.map((line, at) =>
       at === 3 ? '{"at":"2026-12-22T20:00:00.000Z","run":"095129-a1b2c3","kind":"gap","state":"end","missed":1}' : line,
     );
-    assert.doesNotMatch(proofInWords(gap, journals), /DIFFERENT/);
+    assert.doesNotMatch(verificationText(gap, journals), /DIFFERENT/);
   });
 
   it("is not reported as altered for a version without seals, or for a killed run's truncated line", () => {
-    assert.equal(proveRecord(asOfFirstRelease(lines)).good, true);
-    assert.equal(proveRecord([...lines, lines[3]?.slice(0, 50) ?? "", ""]).good, true);
+    assert.equal(verifyRecord(asOfFirstRelease(lines)).good, true);
+    assert.equal(verifyRecord([...lines, lines[3]?.slice(0, 50) ?? "", ""]).good, true);
   });
 });
 
@@ -123,7 +127,7 @@ it("can be read from the journals if it is lost, but without the result of each 
     ],
   );
   assert.equal(run.begin?.pid, process.pid);
-  assert.match(runEndInWords(run, false), /^unknown/);
+  assert.match(describeRunEnd(run, false), /^unknown/);
   assert.equal(found.length, 7);
   assert.deepEqual(runsOnlyInJournals([run], journals).runs, []);
   // The backups were lost together with the record.

@@ -26,7 +26,7 @@ import { readEntries } from "../../providers/backup/store/tar-entries.ts";
 import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
 import { type Sshd, startSshd, testUser } from "../remote/sshd.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-tool-")));
@@ -61,7 +61,7 @@ after(async () => {
 });
 
 const tool = join(import.meta.dirname, "../../commands/cli.ts");
-const words = (...more: string[]) => [
+const restoreArgs = (...more: string[]) => [
   ...[
     "--disable-warning=ExperimentalWarning",
     tool,
@@ -74,7 +74,7 @@ const words = (...more: string[]) => [
   ...["--from", archive, ...more],
 ];
 const run = (...more: string[]) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, words(...more), { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(process.execPath, restoreArgs(...more), { encoding: "utf8" });
   return { status, output: stdout + stderr };
 };
 
@@ -89,7 +89,7 @@ test("--list only lists", () => {
 });
 
 test("prompts on a terminal, and stops if the answer is no", () => {
-  const quoted = words()
+  const quoted = restoreArgs()
     .map((word) => `'${word}'`)
     .join(" ");
   const ran = spawnSync("script", ["-qfec", `'${process.execPath}' ${quoted}`, "/dev/null"], {
@@ -112,7 +112,7 @@ test("proceeds without a terminal, keeps the old file and lists the changes, and
     new RegExp(`in place on[^]*/live/kept \\(the old one: .*/live/${old}\\)[^]*nothing was restarted`),
   );
   const transcript = readFileSync(at("archive/transcript.jsonl"), "utf8");
-  const [recorded] = readRecord(transcript.split("\n")).runs;
+  const [recorded] = parseRecord(transcript.split("\n")).runs;
   assert.deepEqual([recorded?.begin?.stays, recorded?.end?.result], [["master-1.example.com"], "done"]);
   const titles = [...(recorded?.steps.values() ?? [])].map(({ begin, end }) => [begin.host, begin.title, end?.result]);
   assert.deepEqual(titles, [["master-1.example.com", `put 1 files and folders back from ${archive}`, "done"]]);

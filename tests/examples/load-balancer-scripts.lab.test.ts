@@ -62,7 +62,8 @@ function runPoolCommand(command: string, env: Record<string, string>): Promise<P
     stream.setEncoding("utf8").on("data", (part: string) => (output += part));
   return new Promise((resolve) => child.on("close", (code) => resolve({ code, output })));
 }
-const both = (script: string): string => poolCommand("lb", { set: `./${script} set`, verify: `./${script} verify` });
+const setAndVerify = (script: string): string =>
+  poolCommand("lb", { set: `./${script} set`, verify: `./${script} verify` });
 const wanted = (...addresses: readonly string[]): Record<string, string> =>
   poolEnvironment(
     "lb",
@@ -155,7 +156,7 @@ describe("f5.sh", () => {
     ...more,
   });
   const set = (addresses: readonly string[], more: Record<string, string> = {}) =>
-    runPoolCommand(both("f5.sh"), { ...f5(more), ...wanted(...addresses) });
+    runPoolCommand(setAndVerify("f5.sh"), { ...f5(more), ...wanted(...addresses) });
   const named = () => [...members.keys()].map((path) => path.replace(/^\/Common\/(.*):8443$/, "$1"));
   const save = 'POST /mgmt/tm/sys/config {"command":"save"}';
 
@@ -225,7 +226,7 @@ describe("f5.sh", () => {
       [{}, /OPENSHIFT_MASTERS_POOL/],
       [{ OPENSHIFT_MASTERS_POOL: "{" }, /parse error/],
     ] as const) {
-      const ran = await runPoolCommand(both("f5.sh"), { ...f5(), ...pool });
+      const ran = await runPoolCommand(setAndVerify("f5.sh"), { ...f5(), ...pool });
       assert.notEqual(ran.code, 0);
       assert.match(ran.output, expected);
     }
@@ -290,7 +291,7 @@ writeFileSync(${JSON.stringify(state)}, JSON.stringify(targets));
       .map(([, verb = ""]) => verb.replace(/-targets$|-target-health$/, ""))
       .filter((verb, i, all) => verb !== all[i - 1]);
   const set = (addresses: readonly string[], more: Record<string, string> = {}) =>
-    runPoolCommand(both("aws.sh"), {
+    runPoolCommand(setAndVerify("aws.sh"), {
       AWS_TARGET_GROUP_ARN: arn,
       AWS_REGION: "eu-west-1",
       AWS_SECRET_ACCESS_KEY: secret,

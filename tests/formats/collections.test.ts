@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  awaitValues,
+  mapValuesAsync,
   filterKeys,
   groupBy,
   mapValues,
@@ -21,9 +21,9 @@ test("mapValues keeps a key named __proto__ as an ordinary key", () => {
   assert.equal(JSON.stringify(mapValues(JSON.parse(text) as Record<string, object>, (value) => value)), text);
 });
 
-test("awaitValues starts all calls at once, and keeps the order of the keys", async () => {
+test("mapValuesAsync starts all calls at once, and keeps the order of the keys", async () => {
   const { promise, resolve } = deferred<string>();
-  const values = await awaitValues({ slow: 1, quick: 2 }, (_value, key) => {
+  const values = await mapValuesAsync({ slow: 1, quick: 2 }, (_value, key) => {
     if (key === "slow") return promise;
     resolve("late");
     return Promise.resolve("early");

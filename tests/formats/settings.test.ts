@@ -11,7 +11,7 @@ const base = (): RawSettings => settingsWith(mastersOf(4));
 const withKey = (key: string, value: unknown): RawSettings => ({ ...base(), [key]: value });
 
 /** Returns the lines of the refusal, or an empty list if the settings are valid. */
-function complaints(raw: RawSettings): string[] {
+function problemsOf(raw: RawSettings): string[] {
   try {
     checkSettings(raw);
     return [];
@@ -333,13 +333,13 @@ describe("an invalid value is reported with the key's path, the expected form an
   ];
   for (const [what, raw, line] of cases)
     it(what, () => {
-      const lines = complaints(raw);
+      const lines = problemsOf(raw);
       assert.equal(lines.length, 1, lines.join("\n"));
       assert.match(lines[0] ?? "", line);
     });
 
   it("the same address in two notations", () => {
-    const lines = complaints(withKey("masters", { a: { address: "fd00::1" }, b: { address: "FD00:0::1" } }));
+    const lines = problemsOf(withKey("masters", { a: { address: "fd00::1" }, b: { address: "FD00:0::1" } }));
     assert.equal(lines.length, 1, lines.join("\n"));
     assert.match(
       lines[0] ?? "",
@@ -350,7 +350,7 @@ describe("an invalid value is reported with the key's path, the expected form an
 
 describe("the refusal", () => {
   it("lists all problems at once, in the order of the keys", () => {
-    const lines = complaints({
+    const lines = problemsOf({
       masters: { Big: { address: "10.0.0.1" }, ok: { address: "?" } },
       inventory: { path: "" },
       backup: { keep: 0 },
@@ -368,7 +368,7 @@ describe("the refusal", () => {
   });
 
   it("never shows a passphrase", () => {
-    const lines = complaints(withKey("ssh", { sshPassphrase: ["hunter2"] }));
+    const lines = problemsOf(withKey("ssh", { sshPassphrase: ["hunter2"] }));
     assert.match(lines.join("\n"), /^ssh\.sshPassphrase: .*expected string/);
     assert.doesNotMatch(lines.join("\n"), /hunter2/);
   });
@@ -387,15 +387,15 @@ describe("the refusal", () => {
       "a wrong name of the entry": withKey("loadBalancers", { F5: right }),
     };
     for (const [what, raw] of Object.entries(raws)) {
-      const lines = complaints(raw);
+      const lines = problemsOf(raw);
       assert.notEqual(lines.length, 0, what);
       assert.doesNotMatch(lines.join("\n"), /hunter/, what);
     }
-    assert.doesNotMatch(complaints(withKey("ssh", [{ sshPassphrase: "hunter2" }])).join("\n"), /hunter/);
+    assert.doesNotMatch(problemsOf(withKey("ssh", [{ sshPassphrase: "hunter2" }])).join("\n"), /hunter/);
   });
 
   it("truncates a long value", () => {
-    const [line = ""] = complaints(withKey("acknowledge", ["x".repeat(1000)]));
+    const [line = ""] = problemsOf(withKey("acknowledge", ["x".repeat(1000)]));
     assert.ok(line.length < 500, line);
     assert.match(line, /…$/);
   });
@@ -501,7 +501,7 @@ describe("valid settings", () => {
       it(`can be set to ${api}`, () => assert.equal(of({ address: "10.0.0.9", api }), api));
   });
   it("the drain time may be 0 seconds or one hour", () => {
-    for (const drain of [0, 3600]) assert.deepEqual(complaints(lb({ address: "10.0.0.9", drain })), []);
+    for (const drain of [0, 3600]) assert.deepEqual(problemsOf(lb({ address: "10.0.0.9", drain })), []);
   });
 
   it("every key that was given is kept", () => {
@@ -584,14 +584,14 @@ describe("valid settings", () => {
 it("validation never throws anything other than a Refusal", () =>
   fc.assert(
     fc.property(fc.constantFrom(...settingKeys), fc.jsonValue(), (key, value) => {
-      complaints(withKey(key, value));
+      problemsOf(withKey(key, value));
     }),
   ));
 it("accepts every IPv4 address, and none with a number above 255", () =>
   fc.assert(
     fc.property(fc.ipV4(), fc.integer({ min: 256, max: 999 }), (address, much) => {
-      assert.deepEqual(complaints(oneMaster(name, { address })), []);
-      assert.equal(complaints(oneMaster(name, { address: address.replace(/\d+$/, String(much)) })).length, 1);
+      assert.deepEqual(problemsOf(oneMaster(name, { address })), []);
+      assert.equal(problemsOf(oneMaster(name, { address: address.replace(/\d+$/, String(much)) })).length, 1);
     }),
   ));
 

@@ -117,7 +117,7 @@ test("agrees with the shell about every file it does not refuse", () => {
     if (seen !== undefined && text.includes("KEY")) read.set(text, `[${seen}]`);
   }
   let agreed = 0;
-  for (const [text, seen] of askShell([...read.keys()])) {
+  for (const [text, seen] of evaluateInShell([...read.keys()])) {
     agreed++;
     assert.equal(seen, read.get(text), text);
   }
@@ -128,7 +128,7 @@ test("agrees with the shell about every file it does not refuse", () => {
  * Returns the value (in brackets) that sh gives KEY after each file, leaving out files for which sh reports an error.
  * One sh process reads all files, each in a subshell.
  */
-function askShell(files: readonly string[]): Map<string, string> {
+function evaluateInShell(files: readonly string[]): Map<string, string> {
   const script = files
     .map((text) => sh`(eval ${text}; printf '[%s]' "\${KEY-unset}") </dev/null 2>&1; printf '\\0%s\\0' $?`)
     .join("\n");

@@ -14,7 +14,7 @@ export interface StepFault {
 }
 
 /** The steps of a retirement whose leaving host is reachable, leads etcd, and may hold the CAs. */
-export const struckSteps = [
+export const faultedSteps = [
   "MasterBackup:backup",
   "EtcdSnapshot:backup",
   "EtcdSnapshot:snapshot",
@@ -52,7 +52,7 @@ export const rareSteps: readonly string[] = [
 ];
 
 /** Checks whether two steps may run concurrently. If so, a failed run may have been stopped by faults in both. */
-export function runSideBySide(step: string, other: string): boolean {
+export function mayRunConcurrently(step: string, other: string): boolean {
   const stageOf = (name: string): string | undefined => {
     const kind = (resourceChain as readonly ResourceKind[]).find(({ type }) => name.startsWith(`${type}:`));
     return (
@@ -83,7 +83,7 @@ function rank({ phase, kind }: StepFault): number {
 }
 
 /** Parses a fault as a run prints it, such as `kill-engine before EtcdMembership 1 (remove-member)`. */
-export function faultPointIn(met: string): StepFault & { readonly step: string } {
+export function parseFaultPoint(met: string): StepFault & { readonly step: string } {
   const [, kind, phase, resource = "", does = ""] = /^(\S+) (before|in|after) (\S+) \d+ \((.*)\)$/.exec(met) ?? [];
   const known = faultKinds.find((candidate) => candidate === kind);
   if (known === undefined) throw new Error(`no fault is told by "${met}"`);
@@ -92,13 +92,14 @@ export function faultPointIn(met: string): StepFault & { readonly step: string }
 
 /** Tracks the faults that still have to be injected at each step. */
 export class FaultSchedule {
-  readonly #left = new Map<string, StepFault[]>(struckSteps.map((step) => [step, [...stepFaults]]));
+  readonly #left = new Map<string, StepFault[]>(faultedSteps.map((step) => [step, [...stepFaults]]));
 
   /** Returns each step's next fault for the next run. Kinds that the step has not had yet come first. */
   next(): string[] {
     return [...this.#left].flatMap(([step, left]) => {
-      const whole = (kind: FaultKind) => left.filter((fault) => fault.kind === kind).length === phasesOf(kind).length;
-      const next = left.find(({ kind }) => whole(kind)) ?? left[0];
+      const isUntried = (kind: FaultKind) =>
+        left.filter((fault) => fault.kind === kind).length === phasesOf(kind).length;
+      const next = left.find(({ kind }) => isUntried(kind)) ?? left[0];
       return next === undefined ? [] : [`${step}:${next.phase}:${next.kind}`];
     });
   }

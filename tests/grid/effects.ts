@@ -55,7 +55,7 @@ export function duplicatesBetween(
  * Finds the logs of controllers that exited on their own, as they do after a long API outage. When they are told to
  * stop, the lab's controllers log nothing (see lab/openshift/main.go).
  */
-const endedScript = "grep -ls 'openshift (lab): ' /var/log/pods/kube-system_master-controllers*/*/*.log";
+const exitedLogsScript = "grep -ls 'openshift (lab): ' /var/log/pods/kube-system_master-controllers*/*/*.log";
 
 /** This file exists while a host is being watched. */
 const watchMarker = "/run/controllers-are-watched";
@@ -69,8 +69,8 @@ export async function watchControllers(hosts: readonly string[]): Promise<{ stop
     (await runScriptOn(host, script)).output.split("\n").filter(Boolean);
   const running = await Promise.all(
     hosts.map(async (host) => {
-      const old = new Set(await logs(host, `touch ${watchMarker}; ${endedScript}`));
-      const seen = logs(host, `while [ -e ${watchMarker} ]; do ${endedScript}; sleep 0.5; done | sort -u`);
+      const old = new Set(await logs(host, `touch ${watchMarker}; ${exitedLogsScript}`));
+      const seen = logs(host, `while [ -e ${watchMarker} ]; do ${exitedLogsScript}; sleep 0.5; done | sort -u`);
       return { host, count: async () => (await seen).filter((message) => !old.has(message)).length };
     }),
   );
@@ -91,7 +91,7 @@ export interface QuorumGaps {
 }
 
 /** Seconds without a response after which the quorum counts as lost. An election takes 1 to 3 s in the lab. */
-const election = 10;
+const maxElectionSeconds = 10;
 
 /**
  * Sends the remaining members requests that need a quorum, once a second. It sends a read, like `etcdctl endpoint
@@ -120,7 +120,7 @@ export function watchQuorum(addresses: readonly string[]): { stop(): Promise<Quo
   const answered = (): void => {
     const gap = (Date.now() - last) / 1000;
     seen.longest = Math.max(seen.longest, gap);
-    if (gap > election) {
+    if (gap > maxElectionSeconds) {
       seen.lost += 1;
       console.log(`no member answered for ${gap.toFixed(1)} s, until ${new Date().toISOString()}`);
     }

@@ -15,26 +15,26 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { labHosts } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
-import { startWriter, writtenInWords } from "../../lab/writer.ts";
+import { startWriter, describeWrites } from "../../lab/writer.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 import { etcdOfApi } from "../lab/control-plane.ts";
-import { TestStack, askEtcdctl, eventually, makeLeader, runScriptOn } from "../lab/stack.ts";
-import { FaultSchedule, rareSteps, struckSteps } from "./blows.ts";
+import { TestStack, labEtcdctl, eventually, makeLeader, runScriptOn } from "../lab/stack.ts";
+import { FaultSchedule, rareSteps, faultedSteps } from "./blows.ts";
 import { duplicatesBetween, effectsOn, watchControllers, watchQuorum } from "./effects.ts";
 import { type FaultRow, faultSummary, readFaultRecord, writeFaultRecord } from "./fault-record.ts";
-import { type MetFault, type WatchedRun, metFaultsIn } from "./observed.ts";
+import { type TriggeredFault, type WatchedRun, parseTriggeredFaults } from "./observed.ts";
 
 const recordFile = join(import.meta.dirname, "faults.json");
 /** After this many minutes, no more faults are injected, and the rest are reported as `unmet`. */
-const enough = Number(process.env["OPENSHIFT_MASTERS_GRID_MINUTES"] ?? "100");
-const asked = `${process.env["OPENSHIFT_MASTERS_GRID"] === "kinds" ? "every kind in the middle of every step" : "every kind before, in and after every step"}, for ${enough} minutes at most`;
+const maxMinutes = Number(process.env["OPENSHIFT_MASTERS_GRID_MINUTES"] ?? "100");
+const asked = `${process.env["OPENSHIFT_MASTERS_GRID"] === "kinds" ? "every kind in the middle of every step" : "every kind before, in and after every step"}, for ${maxMinutes} minutes at most`;
 const isOver = (): boolean =>
-  Date.now() - gridStarted > enough * 60_000 ||
-  !schedule.isDue(struckSteps.filter((step) => !rareSteps.includes(step)));
+  Date.now() - gridStarted > maxMinutes * 60_000 ||
+  !schedule.isDue(faultedSteps.filter((step) => !rareSteps.includes(step)));
 /** The limit on runs for one retirement. */
-const most = 250;
+const maxRuns = 250;
 /** Several labs are needed, because each retirement can inject only one of the faults that finish a step. */
-const labs = 7;
+const maxLabs = 7;
 const fiveMasters = labHosts(5);
 
 const schedule = new FaultSchedule();
@@ -48,14 +48,14 @@ const totals = {
   longestGap: 0,
   endedControllers: 0,
 };
-const sittings: string[] = [];
+const earlierAttempts: string[] = [];
 if (process.env["OPENSHIFT_MASTERS_GRID_GO_ON"] !== undefined) {
   const before = readFaultRecord(readFileSync(recordFile, "utf8"));
   assert.deepEqual(before.duplicates, [], "something was done twice in the sittings before: begin anew");
   for (const row of before.faults) schedule.met(row);
   rows.push(...before.faults);
   for (const name of Object.keys(totals) as (keyof typeof totals)[]) totals[name] = before[name];
-  sittings.push(before.asked);
+  earlierAttempts.push(before.asked);
 }
 const duplicates: string[] = [];
 const gridStarted = Date.now();
@@ -72,16 +72,16 @@ async function watchRun(stack: TestStack, faults: readonly string[]): Promise<Wa
 }
 
 /** Removes the run id from archive names, which differs in every run. */
-const nameless = (text: string): string => text.replaceAll(/-\d{8}-\d{6}-[0-9a-f]{6}/g, "");
+const withoutRunIds = (text: string): string => text.replaceAll(/-\d{8}-\d{6}-[0-9a-f]{6}/g, "");
 
 /** Returns whether the next run repeated the step ("again"), did other steps of its resource ("more"), or neither. */
-function doneNext(met: MetFault, next: WatchedRun): "again" | "more" | "not" {
-  if (met.label !== "" && nameless(next.output).includes(`${nameless(met.label)} …`)) return "again";
+function doneNext(met: TriggeredFault, next: WatchedRun): "again" | "more" | "not" {
+  if (met.label !== "" && withoutRunIds(next.output).includes(`${withoutRunIds(met.label)} …`)) return "again";
   return new RegExp(`\\[${met.step.split(":")[0]}[^\\]]*\\] \\d+/\\d+ `).test(next.output) ? "more" : "not";
 }
 
 /** Builds the result row for a fault. If the fault stopped its run, the next run shows how it recovered. */
-function judged(met: MetFault, next: WatchedRun | undefined): FaultRow {
+function toFaultRow(met: TriggeredFault, next: WatchedRun | undefined): FaultRow {
   const { step, phase, kind, seen, inRun } = met;
   if (inRun !== undefined) return { step, phase, kind, seen, converged: "in the same run", recovery: inRun };
   if (next === undefined) return { step, phase, kind, seen, converged: "not", recovery: null };
@@ -90,33 +90,33 @@ function judged(met: MetFault, next: WatchedRun | undefined): FaultRow {
     more: "the next up found it done, or did what was left of it",
     not: "the next up found it done",
   }[doneNext(met, next)];
-  return { step, phase, kind, seen, converged, recovery: metFaultsIn(next)[0]?.at ?? next.took };
+  return { step, phase, kind, seen, converged, recovery: parseTriggeredFaults(next)[0]?.at ?? next.took };
 }
 
 /** Runs one retirement with faults until it finishes. Throws if two runs in a row fail without a fault. */
-async function struck(stack: TestStack): Promise<void> {
-  let open: MetFault[] = [];
+async function retireWithFaults(stack: TestStack): Promise<void> {
+  let open: TriggeredFault[] = [];
   let failures = 0;
   for (let n = 0; ; n += 1) {
-    assert.ok(n < most, `${most} runs, and not at the end`);
+    assert.ok(n < maxRuns, `${maxRuns} runs, and not at the end`);
     const run = await watchRun(stack, isOver() ? [] : schedule.next());
     if (run.code === -1) await stack.cancel();
-    const met = metFaultsIn(run);
+    const met = parseTriggeredFaults(run);
     // One failure without a fault is allowed, because a command from the previous run may still have to finish.
     if (run.code !== 0 && met.length === 0) {
       failures += 1;
       console.log(`a run without a fault failed:\n${run.output.slice(-3000)}`);
       if (failures < 2) continue;
-      rows.push(...open.map((fault) => judged(fault, undefined)));
+      rows.push(...open.map((fault) => toFaultRow(fault, undefined)));
       assert.fail(
         `two runs without a fault failed in a row, after ${open.map(({ label }) => label).join(", ") || "nothing"}:\n${run.output.slice(-6000)}`,
       );
     }
     failures = 0;
-    rows.push(...open.map((fault) => judged(fault, run)));
+    rows.push(...open.map((fault) => toFaultRow(fault, run)));
     for (const fault of met) schedule.met(fault);
     open = met.filter(({ inRun }) => inRun === undefined);
-    for (const fault of met) if (fault.inRun !== undefined) rows.push(judged(fault, undefined));
+    for (const fault of met) if (fault.inRun !== undefined) rows.push(toFaultRow(fault, undefined));
     const last = met.at(-1);
     console.log(
       `${met.map((fault) => `${fault.kind} ${fault.phase} ${fault.step}`).join(", ") || "no fault"}: ${run.code}, ${run.took.toFixed(0)} s${last === undefined ? "" : `; ${last.seen}`}`,
@@ -137,14 +137,14 @@ async function retireMaster(stack: TestStack, leaving: string, staying: readonly
   const controllers = await watchControllers(staying);
   stack.drop(leaving);
   try {
-    await struck(stack);
+    await retireWithFaults(stack);
   } finally {
     const [written, voted, ended] = await Promise.all([
       writer.stop(at(staying[0] ?? "")),
       quorum.stop(),
       controllers.stop(),
     ]);
-    console.log(writtenInWords(written));
+    console.log(describeWrites(written));
     totals.decommissions += 1;
     totals.acknowledged += written.acknowledged;
     totals.lostWrites += written.lost.length;
@@ -153,11 +153,11 @@ async function retireMaster(stack: TestStack, leaving: string, staying: readonly
     totals.endedControllers += Object.values(ended).reduce((sum, count) => sum + count, 0);
     duplicates.push(...duplicatesBetween(before, await effectsOn(staying), ended));
   }
-  await endState(stack, leaving, staying);
+  await assertEndState(stack, leaving, staying);
 }
 
 /** Asserts that the final state equals that of an undisturbed run. */
-async function endState(stack: TestStack, leaving: string, staying: readonly string[]): Promise<void> {
+async function assertEndState(stack: TestStack, leaving: string, staying: readonly string[]): Promise<void> {
   assert.match((await stack.up()).output, /19 unchanged/);
   assert.equal((await runScriptOn(staying[0] ?? "", "oc get nodes -o name | wc -l")).output, `${staying.length}\n`);
   for (const balancer of ["lb-0", "lb-1"])
@@ -176,7 +176,7 @@ async function endState(stack: TestStack, leaving: string, staying: readonly str
 
 const allHealthy = (hosts: readonly string[]): Promise<void> =>
   eventually("every member of etcd is healthy", 60, async () => {
-    const seen = await Promise.all(hosts.map((host) => askEtcdctl(host, "endpoint health 2>&1")));
+    const seen = await Promise.all(hosts.map((host) => labEtcdctl(host, "endpoint health 2>&1")));
     return seen.find(({ output }) => !output.includes("is healthy"))?.output;
   });
 
@@ -184,7 +184,7 @@ after(() => {
   if (rows.length === 0) return;
   const record = {
     at: new Date().toISOString().slice(0, 10),
-    asked: [...sittings, asked].join("; then "),
+    asked: [...earlierAttempts, asked].join("; then "),
     ...totals,
     duplicates,
     unmet: Object.fromEntries(schedule.unmet()),
@@ -198,7 +198,7 @@ after(() => {
 let hasFailed = false;
 
 /** Starts a lab with five masters, and retires two of them with faults. */
-async function labStruck(name: string): Promise<void> {
+async function runLabWithFaults(name: string): Promise<void> {
   await resetLab({ masters: 5 });
   const stack = await TestStack.create(name, 5);
   // A test restore in each of these runs would take hours, and no fault is injected into it.
@@ -211,14 +211,14 @@ async function labStruck(name: string): Promise<void> {
   if (!isOver()) await retireMaster(stack, "master-1", ["master-2", "master-3", "master-4"]);
 }
 
-for (let lab = 1; lab <= labs; lab += 1)
+for (let lab = 1; lab <= maxLabs; lab += 1)
   test(`lab ${lab}: with every fault at every step, each retirement reaches the same state as an undisturbed one`, async (t) => {
     if (hasFailed || isOver()) {
       t.skip(hasFailed ? "a lab before it failed" : "everything was met, or the minutes are over");
       return;
     }
     hasFailed = true;
-    await labStruck(`grid-${lab}`);
+    await runLabWithFaults(`grid-${lab}`);
     hasFailed = false;
   });
 
@@ -233,7 +233,7 @@ test("a plain up recovered from every fault, nothing was done twice, and no quor
 });
 
 test("every kind of fault was injected at every step", () => {
-  const missing = struckSteps
+  const missing = faultedSteps
     .filter((step) => !rareSteps.includes(step))
     .flatMap((step) =>
       faultKinds

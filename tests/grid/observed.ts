@@ -1,6 +1,6 @@
 /** Parses a run's output for the faults that were injected, their symptoms, and whether the run itself recovered. */
 import { faultPattern } from "../lab/stack.ts";
-import { type StepFault, faultPointIn, runSideBySide } from "./blows.ts";
+import { type StepFault, parseFaultPoint, mayRunConcurrently } from "./blows.ts";
 
 /** A run of `up`, with timestamps for its output. */
 export interface WatchedRun {
@@ -13,7 +13,7 @@ export interface WatchedRun {
   readonly marks: readonly { readonly at: number; readonly length: number }[];
 }
 
-export interface MetFault extends StepFault {
+export interface TriggeredFault extends StepFault {
   readonly step: string;
   /** The step's line, `host: title`. Empty if the output does not show it. */
   readonly label: string;
@@ -26,13 +26,13 @@ export interface MetFault extends StepFault {
 }
 
 /** Drops the diagnostics, in which Pulumi repeats all output at the end of a failed run. */
-const live = (output: string): string => output.split(/^Diagnostics:/m)[0] ?? "";
+const withoutDiagnostics = (output: string): string => output.split(/^Diagnostics:/m)[0] ?? "";
 
 /** Returns each injected fault once, in order of occurrence. */
-export function metFaultsIn(run: WatchedRun): MetFault[] {
-  const text = live(run.output);
+export function parseTriggeredFaults(run: WatchedRun): TriggeredFault[] {
+  const text = withoutDiagnostics(run.output);
   const found = [...text.matchAll(faultPattern)];
-  const met = found.map((match) => ({ match, point: faultPointIn(match[1] ?? "") }));
+  const met = found.map((match) => ({ match, point: parseFaultPoint(match[1] ?? "") }));
   const points = met.map(({ point }) => point);
   return met.map(({ match, point }, n) => {
     const at = timeOf(run, match.index);
@@ -44,14 +44,14 @@ export function metFaultsIn(run: WatchedRun): MetFault[] {
       `\\[${type}[^\\]]*\\] (?:${number}/\\d+ done in|the answer was lost; the hosts show it done)`,
     );
     const passed = over.exec(text.slice(match.index));
-    const beside = points.filter((other) => other !== point && runSideBySide(point.step, other.step));
+    const beside = points.filter((other) => other !== point && mayRunConcurrently(point.step, other.step));
     const isOpen = run.code !== 0 && (n === found.length - 1 || (beside.length > 0 && passed === null));
-    const company = isOpen && beside.length > 0 ? `with a fault at ${beside.map(({ step }) => step).join(", ")}: ` : "";
+    const prefix = isOpen && beside.length > 0 ? `with a fault at ${beside.map(({ step }) => step).join(", ")}: ` : "";
     return {
       ...point,
       label: labelBefore(text.slice(0, match.index), type, number),
       at,
-      seen: company + seenOf(rest, isOpen ? run : undefined, run.output.slice(match.index)),
+      seen: prefix + describeSymptom(rest, isOpen ? run : undefined, run.output.slice(match.index)),
       inRun: isOpen ? undefined : timeOf(run, match.index + (passed?.index ?? 0)) - at,
     };
   });
@@ -67,19 +67,19 @@ const labelBefore = (text: string, type: string, number: string): string =>
  * @param ended the run, if this fault stopped it
  * @param after everything that the run printed after the fault
  */
-function seenOf(rest: string, ended: WatchedRun | undefined, after: string): string {
+function describeSymptom(rest: string, ended: WatchedRun | undefined, after: string): string {
   const message = /the answer was lost \(.*|the answer to .* was lost.*|no answer to .*/.exec(rest)?.[0];
-  if (ended === undefined) return short(message ?? "nothing: the step went on");
+  if (ended === undefined) return shorten(message ?? "nothing: the step went on");
   if (ended.code === -1) return "pulumi was killed";
   const reason = /^\s+\* (.+)$/m.exec(after)?.[1];
   const errors = [...after.matchAll(/error: (.+)/g)].map((match) => match[1] ?? "");
-  return short(
+  return shorten(
     reason ?? errors.find((message) => !/^(update failed|\d+ errors? occurred)/.test(message)) ?? "no error was told",
   );
 }
 
 /** Shortens a message, and drops the lead-in to the host's last output lines. */
-const short = (text: string): string => {
+const shorten = (text: string): string => {
   const message = text.replace(/; last lines:\s*$/, "");
   return (message.length > 240 ? `${message.slice(0, 240)}…` : message).trim();
 };

@@ -18,13 +18,17 @@ import { after, describe, test } from "node:test";
 import { stackFiles } from "../../lab/stack.ts";
 import { type BackupOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
-import { etcdConfigContent, masterContent } from "../../providers/cluster/archive/script.ts";
+import { etcdConfigContent, masterArchiveContent } from "../../providers/cluster/archive/script.ts";
 import { etcdctlCommand } from "../../providers/cluster/etcd/command.ts";
 import { parseEndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { type SnapshotOptions, snapshotFlaw, takeSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
+import {
+  type SnapshotOptions,
+  findSnapshotProblem,
+  takeSnapshot,
+} from "../../providers/resources/etcd-snapshot/apply.ts";
 import { eventually } from "./stack.ts";
 
 const connections = new Connections({
@@ -41,7 +45,7 @@ const hosts = [first, second, third];
 const quick = { what: "testing", deadline: 60 };
 const directory = `/backup-test-e/${process.pid}`;
 const local = mkdtempSync(join(tmpdir(), "backup-"));
-const order = (run: string, lines: string[] = []): BackupOptions => ({
+const optionsForRun = (run: string, lines: string[] = []): BackupOptions => ({
   directory,
   archive: join(local, "archive"),
   run,
@@ -49,7 +53,7 @@ const order = (run: string, lines: string[] = []): BackupOptions => ({
   say: (text) => lines.push(text),
 });
 const backupMaster = (host: RemoteHost, options: BackupOptions) =>
-  takeArchive(host, { ...options, kind: "master", content: masterContent });
+  takeArchive(host, { ...options, kind: "master", content: masterArchiveContent });
 const backupEtcdConfig = (host: RemoteHost, options: BackupOptions) =>
   takeArchive(host, { ...options, kind: "etcd-config", content: etcdConfigContent });
 const modeOf = (path: string) => (statSync(path).mode & 0o7777).toString(8);
@@ -71,7 +75,7 @@ const onHost = async (host: RemoteHost, paths: readonly string[]) =>
   (await host.ask(`cd / && ${walk(paths)}`, quick)).bytes.toString("latin1");
 
 /** Wraps the host so that its scripts are modified before they are sent. */
-const meddled = (host: RemoteHost, options: { run: (s: string) => string }): RemoteHost => ({
+const withEditedScripts = (host: RemoteHost, options: { run: (s: string) => string }): RemoteHost => ({
   name: host.name,
   address: host.address,
   run: (s, r) => host.run(options.run(s), r),
@@ -92,11 +96,11 @@ export function backupTests(): void {
 
   describe("a master's archive", () => {
     test("matches the host in names, modes, owners, links and hashes", async () => {
-      const record = await backupMaster(first, order("equal"));
+      const record = await backupMaster(first, optionsForRun("equal"));
       const { folder, walk: here } = extract(record.archive);
-      const there = await onHost(first, masterContent.paths);
+      const there = await onHost(first, masterArchiveContent.paths);
       assert.ok(there.split("\n").length > 50, "the host has a tree worth comparing");
-      assert.equal(here(masterContent.paths), there);
+      assert.equal(here(masterArchiveContent.paths), there);
       const files = execFileSync("find", [folder, "-not", "-type", "d"], { encoding: "utf8" }).trim().split("\n");
       assert.equal(record.files, files.length);
       assert.match(readFileSync(join(folder, "packages.txt"), "utf8"), /^openssh-server/m);
@@ -110,7 +114,7 @@ export function backupTests(): void {
     });
 
     test("is private on both machines, verified, and described by a manifest with every file's hash", async () => {
-      const record = await backupMaster(first, order("private"));
+      const record = await backupMaster(first, optionsForRun("private"));
       const [here, there] = [join(local, "archive", first.name), `${directory}/${first.name}`];
       assert.deepEqual([record.archive, manifestPath(record.archive)].map(modeOf), ["600", "600"]);
       assert.equal(modeOf(here), "700");
@@ -134,7 +138,7 @@ export function backupTests(): void {
     });
 
     test("can contain only etcd's configuration", async () => {
-      const record = await backupEtcdConfig(second, order("whole"));
+      const record = await backupEtcdConfig(second, optionsForRun("whole"));
       assert.equal(extract(record.archive).walk(["/etc/etcd"]), await onHost(second, ["/etc/etcd"]));
       assert.match(record.archive, /etcd-config-master-1\.example\.com-20261123-whole\.tar\.gz$/);
     });
@@ -148,11 +152,11 @@ export function backupTests(): void {
         quick,
       );
       const liveRevision = parseEndpointStatus(stdout)[0]?.revision ?? "none";
-      return { ...order(run), endpoint, via: "host", liveRevision, v2: false, rehearsal: "nowhere", ...over };
+      return { ...optionsForRun(run), endpoint, via: "host", liveRevision, v2: false, rehearsal: "nowhere", ...over };
     }
     const inEtcd = async () => (await second.run("ls -A /var/lib/etcd", quick)).stdout;
 
-    const flawIn = (path: string) => snapshotFlaw(createReadStream(path) as AsyncIterable<Buffer>);
+    const flawIn = (path: string) => findSnapshotProblem(createReadStream(path) as AsyncIterable<Buffer>);
 
     test("saves v3 and v2 data, verifies the copies, and leaves nothing in etcd's folder", async () => {
       const options = await snapshot("both", { v2: true });
@@ -235,7 +239,7 @@ export function backupTests(): void {
     for (const [what, over, run, message] of refused)
       test(`is refused: ${what}`, async () => {
         const name = `bad-${refused.findIndex(([w]) => w === what)}`;
-        await assert.rejects(takeSnapshot(meddled(second, { run }), await snapshot(name, over)), message);
+        await assert.rejects(takeSnapshot(withEditedScripts(second, { run }), await snapshot(name, over)), message);
         assert.equal(await inEtcd(), "member\n");
         assert.deepEqual(
           readdirSync(join(local, "archive", second.name)).filter((file) => file.includes(name)),
@@ -244,7 +248,7 @@ export function backupTests(): void {
       });
 
     test("leaves nothing in etcd's folder if its deadline interrupts it", async () => {
-      const slow = meddled(second, {
+      const slow = withEditedScripts(second, {
         run: (s) => s.replace("\nstatus=", "\nls -A /var/lib/etcd >&2; sleep 30; status="),
       });
       const hurried: RemoteHost = {
@@ -260,7 +264,10 @@ export function backupTests(): void {
     test("is refused if its trailer does not match, even though both hashes agree", async () => {
       const script = (s: string) =>
         s.replace("\nchmod 600 --", '\nprintf x | dd of="$part" bs=1 seek=5000 conv=notrunc 2>/dev/null\nchmod 600 --');
-      await assert.rejects(takeSnapshot(meddled(second, { run: script }), await snapshot("rotten")), /its content has/);
+      await assert.rejects(
+        takeSnapshot(withEditedScripts(second, { run: script }), await snapshot("rotten")),
+        /its content has/,
+      );
       assert.equal(await inEtcd(), "member\n");
     });
   });

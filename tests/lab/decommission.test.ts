@@ -12,29 +12,29 @@ import { join } from "node:path";
 import { before, test } from "node:test";
 import { connect } from "node:tls";
 import { resetLab } from "../../lab/lab.ts";
-import { type LoadResult, loadInWords, startLoad } from "../../lab/load.ts";
+import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { type WriteResult, startWriter, writtenInWords } from "../../lab/writer.ts";
-import { endpointScript } from "../../providers/cluster/api/endpoint-scripts.ts";
+import { type WriteResult, startWriter, describeWrites } from "../../lab/writer.ts";
+import { removeEndpointScript } from "../../providers/cluster/api/endpoint-scripts.ts";
 import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
-import { assertReturnBesideDegradedMaster, diagnosisOf } from "./health.ts";
-import { assertLabIsClosed } from "./isolation.ts";
-import { nextYearTests } from "./next-year.ts";
+import { assertReturnWithDegradedMaster, diagnosisOf } from "./health.ts";
+import { assertLabIsIsolated } from "./isolation.ts";
+import { secondRetirementTests } from "./next-year.ts";
 import { assertHalfRetirementIsReversed } from "./reversal.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
   type PulumiRun,
   TestStack,
-  askEtcdctl,
+  labEtcdctl,
   assertSucceeded,
   eventually,
   fingerprintOf,
@@ -47,10 +47,10 @@ import {
 
 const threeStaying = ["master-0", "master-1", "master-2"];
 const leaving = ["master-3", "master-4"];
-const everyone = [...threeStaying, ...leaving, "lb-0", "lb-1", "node-0"];
+const allHosts = [...threeStaying, ...leaving, "lb-0", "lb-1", "node-0"];
 /** The name of master-4's etcd member. */
 const otherName = "etcd-of-the-fifth";
-const stayers = [...threeStaying, "node-0"];
+const stayingHostNames = [...threeStaying, "node-0"];
 /** A pool with only two of the remaining masters, so that it depends on one while the other restarts. */
 const poolOfTwo = `
 listen api-of-two
@@ -69,7 +69,7 @@ const dockerSince = async (host: string): Promise<string> => {
 let docker: string[];
 let stack: TestStack;
 let clients: LoadResult;
-let inside: ServiceLoadResult;
+let serviceLoad: ServiceLoadResult;
 let written: WriteResult;
 /** The output of the run that retired the two masters. */
 let shown = "";
@@ -89,7 +89,7 @@ before(async () => {
     `sed -i -e 's/^ETCD_NAME=.*/ETCD_NAME=${otherName}/' -e 's#master-4\\.example\\.com=https#${otherName}=https#' /etc/etcd/etcd.conf; master-restart etcd`,
   );
   await eventually("the member of master-4 has its other name", 90, async () => {
-    const { output } = await askEtcdctl("master-0", "member list");
+    const { output } = await labEtcdctl("master-0", "member list");
     return output.includes(`started, ${otherName},`) ? undefined : output;
   });
   await runScriptOn("lb-0", `echo '${poolOfTwo}' >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy`);
@@ -119,10 +119,10 @@ test("an invalid configuration is refused with the key, the value and what is ex
 });
 
 test("the lab has no route to the outside, and unknown names fail at once on hosts and in pods", () =>
-  assertLabIsClosed(everyone));
+  assertLabIsIsolated(allHosts));
 
 /** Returns the number of chunks in which each of several responses arrived on one connection. */
-async function pieces(host: string, answers: number): Promise<number[]> {
+async function countChunks(host: string, answers: number): Promise<number[]> {
   const socket = connect({ host, port: 8443, rejectUnauthorized: false });
   const seen: number[] = [];
   try {
@@ -144,7 +144,7 @@ async function pieces(host: string, answers: number): Promise<number[]> {
 }
 
 test("the lab's API sends a short response in one chunk, like 3.11, so that a shutdown truncates none", async () => {
-  assert.deepEqual(await pieces("192.168.55.8", 50), Array<number>(50).fill(1));
+  assert.deepEqual(await countChunks("192.168.55.8", 50), Array<number>(50).fill(1));
 });
 
 test("the address of an API that keeps its lease is patched out of the kubernetes service, and comes back", async () => {
@@ -158,7 +158,7 @@ test("the address of an API that keeps its lease is patched out of the kubernete
   };
   await eventually("it is listed", 120, isListed);
   await eventually("the service was without it", 120, async () => {
-    const withdrawn = await runScriptOn("master-0", endpointScript(address));
+    const withdrawn = await runScriptOn("master-0", removeEndpointScript(address));
     if (withdrawn.code !== 0) return withdrawn.output;
     // The API server may restore the address at any moment, so read every state since the patch.
     const since = `oc get --raw '${service}&watch=1&timeoutSeconds=1&resourceVersion=${version}'`;
@@ -171,13 +171,13 @@ test("the address of an API that keeps its lease is patched out of the kubernete
 
 test("the first up adopts the cluster and touches nothing but the backups", async () => {
   const etc = await Promise.all(
-    everyone.map((host) => runScriptOn(host, "find /etc -xdev -type f -exec sha256sum {} + | sort | sha256sum")),
+    allHosts.map((host) => runScriptOn(host, "find /etc -xdev -type f -exec sha256sum {} + | sort | sha256sum")),
   );
   const adopted = await stack.up();
   assertSucceeded(adopted);
   assert.match(adopted.output, /MasterBackup.*master-3\.example\.com: back up/);
   const after = await Promise.all(
-    everyone.map((host) => runScriptOn(host, "find /etc -xdev -type f -exec sha256sum {} + | sort | sha256sum")),
+    allHosts.map((host) => runScriptOn(host, "find /etc -xdev -type f -exec sha256sum {} + | sort | sha256sum")),
   );
   assert.deepEqual(
     after.map((ran) => ran.output),
@@ -192,7 +192,7 @@ test("the first up adopts the cluster and touches nothing but the backups", asyn
     "master-4.example.com",
   ]);
   const { members } = outputs["etcd"] as { members: Record<string, { id: string; peerURL: string }> };
-  const listed = (await askEtcdctl("master-0", "member list")).output;
+  const listed = (await labEtcdctl("master-0", "member list")).output;
   for (const [name, { id, peerURL }] of Object.entries(members))
     assert.match(
       listed,
@@ -299,10 +299,10 @@ test("a missing copy and an altered copy count as drift, and up repairs both", o
 test("a preview of retiring two masters lists every host's changes, and leaves every host byte-identical", async () => {
   await makeLeader("master-3", "master-4");
   for (const going of leaving) stack.drop(going);
-  const prints = await Promise.all(everyone.map(fingerprintOf));
+  const prints = await Promise.all(allHosts.map(fingerprintOf));
   const seen = await stack.with({ [planVariable]: planFile }, () => stack.preview());
   assertSucceeded(seen);
-  assert.deepEqual(await Promise.all(everyone.map(fingerprintOf)), prints);
+  assert.deepEqual(await Promise.all(allHosts.map(fingerprintOf)), prints);
   approvedPlan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
   assert.match(seen.output, new RegExp(`^ +plan ${approvedPlan.plan}$`, "m"));
   assert.equal(seen.output.match(/- master-3\.example\.com: "192\.168\.55\.21/g)?.length, 1, "the list changes once");
@@ -379,7 +379,7 @@ test(
     const plan = join(stackFiles.config, "..", "plan-of-pulumi.json");
     assertSucceeded(await stack.preview("--save-plan", plan));
     await runScriptOn("lb-1", "sed -i 's/^    retries .*/    retries 4/' /etc/haproxy/haproxy.cfg");
-    const members = (await askEtcdctl("master-0", "member list")).output;
+    const members = (await labEtcdctl("master-0", "member list")).output;
     const prints = await Promise.all(["lb-0", "master-3"].map(fingerprintOf));
     const refused = await stack.pulumi(
       "up",
@@ -397,7 +397,7 @@ test(
     );
     assert.notEqual(refused.code, 0, refused.output);
     assert.match(refused.output, /violates plan/);
-    assert.equal((await askEtcdctl("master-0", "member list")).output, members);
+    assert.equal((await labEtcdctl("master-0", "member list")).output, members);
     assert.deepEqual(await Promise.all(["lb-0", "master-3"].map(fingerprintOf)), prints);
   },
 );
@@ -427,7 +427,7 @@ test(
     const expected = /lb-1\.example\.com: (master-[34])\.example\.com is back in its pools, proved UP/g;
     const back = new Set([...ran.output.matchAll(expected)].map(([, name = ""]) => name));
     assert.ok(back.size > 0, ran.output.slice(-4000));
-    assert.equal((await askEtcdctl("master-0", "member list")).output.trim().split("\n").length, 5);
+    assert.equal((await labEtcdctl("master-0", "member list")).output.trim().split("\n").length, 5);
     const nodes = (await runScriptOn("master-0", "oc get nodes --no-headers")).output;
     for (const name of back) {
       assert.doesNotMatch(nodes, new RegExp(`${name}.*SchedulingDisabled`));
@@ -455,8 +455,8 @@ test("an approved plan is refused before anything is touched when a byte of one 
 });
 
 test("pulumi up goes from five masters to three under API and etcd load, and replans where a file has changed", async () => {
-  docker = await Promise.all(stayers.map(dockerSince));
-  effects = await ObservedEffects.on(everyone);
+  docker = await Promise.all(stayingHostNames.map(dockerSince));
+  effects = await ObservedEffects.on(allHosts);
   // The full load saturates two slow cores, and the retirement then takes twice as long.
   const rates =
     onlyWithAll.skip === undefined ? { fresh: 100, kept: 80, reads: 1000 } : { fresh: 500, kept: 400, reads: 2000 };
@@ -470,15 +470,15 @@ test("pulumi up goes from five masters to three under API and etcd load, and rep
   const ran = await stack
     .with(approved(), () => stack.upInBrief())
     .finally(async () => {
-      [clients, written, inside] = await Promise.all([load.stop(), writer.stop("192.168.55.12"), pods.stop()]);
+      [clients, written, serviceLoad] = await Promise.all([load.stop(), writer.stop("192.168.55.12"), pods.stop()]);
     });
   assertSucceeded(ran);
-  console.log(`decommission 5→3: ${ran.took.toFixed(0)} s; clients: ${loadInWords(clients)}`);
-  console.log(`decommission 5→3: ${writtenInWords(written)}`);
+  console.log(`decommission 5→3: ${ran.took.toFixed(0)} s; clients: ${describeLoad(clients)}`);
+  console.log(`decommission 5→3: ${describeWrites(written)}`);
   console.log(
-    `decommission 5→3: through the kubernetes service ${inside.requests} requests, ${inside.failed.length} failed`,
+    `decommission 5→3: through the kubernetes service ${serviceLoad.requests} requests, ${serviceLoad.failed.length} failed`,
   );
-  for (const failure of inside.failed) console.log(`  ${failure}`);
+  for (const failure of serviceLoad.failed) console.log(`  ${failure}`);
   shown = ran.output;
 });
 
@@ -511,28 +511,28 @@ test("… and showed each step once, followed by a summary and the manual follow
 
 test("… no write that etcd acknowledged is lost", () => {
   assert.deepEqual(written.lost, []);
-  assert.ok(written.acknowledged > 100, writtenInWords(written));
+  assert.ok(written.acknowledged > 100, describeWrites(written));
 });
 
 test("… no request failed, and connections that the API closed were retried at once", () => {
   assert.deepEqual(clients.failed, []);
-  assert.ok(clients.requests > 1000, loadInWords(clients));
+  assert.ok(clients.requests > 1000, describeLoad(clients));
   assert.ok(clients.connections > 0.3 * clients.requests, "many of them with a TLS connection of their own");
   assert.ok(clients.reads.requests > 100, "some of them were answered from etcd");
   assert.ok(clients.ended.watches > 0, "a watch lasts until the API ends it");
-  const most = 2 * 5 * 15; // Stopped APIs times keep-alive connections, doubled as a margin.
-  assert.ok(clients.ended.kept <= most, `${clients.ended.kept} kept connections were ended`);
+  const maxClosed = 2 * 5 * 15; // Stopped APIs times keep-alive connections, doubled as a margin.
+  assert.ok(clients.ended.kept <= maxClosed, `${clients.ended.kept} kept connections were ended`);
 });
 
 test("… through the kubernetes service, only requests to a stopped API failed, until its address was withdrawn", () =>
-  assertOnlyStoppedApisFailed(inside));
+  assertOnlyStoppedApisFailed(serviceLoad));
 
 test("… etcd has three healthy members, without the retired ones", async () => {
   for (const host of threeStaying) {
-    const listed = (await askEtcdctl(host, "member list")).output.trim().split("\n");
+    const listed = (await labEtcdctl(host, "member list")).output.trim().split("\n");
     assert.equal(listed.length, 3, listed.join("\n"));
     assert.ok(listed.every((line) => line.includes(", started, ") && !/192\.168\.55\.2[12]/.test(line)));
-    assert.match((await askEtcdctl(host, "endpoint health")).output, /is healthy/);
+    assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
     assert.match(
       (await runScriptOn(host, "grep ^ETCD_INITIAL_CLUSTER= /etc/etcd/etcd.conf")).output,
       /^ETCD_INITIAL_CLUSTER=master-0\.example\.com=https:\/\/192\.168\.55\.8:2380,master-1\.example\.com=https:\/\/192\.168\.55\.12:2380,master-2\.example\.com=https:\/\/192\.168\.55\.13:2380\n$/,
@@ -615,8 +615,8 @@ test("… the cluster knows three masters", async () => {
 });
 
 test("… flannel was restarted with three endpoints on the masters and the node, and docker kept running", async () => {
-  assert.deepEqual(await Promise.all(stayers.map(dockerSince)), docker);
-  for (const host of stayers) {
+  assert.deepEqual(await Promise.all(stayingHostNames.map(dockerSince)), docker);
+  for (const host of stayingHostNames) {
     assert.doesNotMatch((await runScriptOn(host, "cat /etc/sysconfig/flanneld")).output, /master-[34]/);
     const started = (await runScriptOn(host, "tail -n 1 /var/log/flanneld-endpoints; systemctl is-active flanneld"))
       .output;
@@ -684,7 +684,7 @@ test("… the record shows the run, its user and every step, both next to the ba
   const text = readFileSync(path, "utf8");
   assert.equal(statSync(path).mode & 0o777, 0o600);
   assert.doesNotMatch(text, /LABCANARY|PRIVATE KEY/);
-  const run = readRecord(text.split("\n")).runs.at(-1) ?? assert.fail("there is no run");
+  const run = parseRecord(text.split("\n")).runs.at(-1) ?? assert.fail("there is no run");
   assert.deepEqual(
     [run.begin?.user, run.begin?.machine, run.begin?.plan, run.begin?.leaves.toSorted()],
     [userInfo().username, hostname(), approvedPlan.plan, leaving.map((name) => `${name}.example.com`)],
@@ -692,7 +692,7 @@ test("… the record shows the run, its user and every step, both next to the ba
   assert.equal(run.end?.result, "done", "the engine lets its provider say so");
   for (const { begin, end } of run.steps.values()) assert.equal(end?.result, "done", begin.title);
   const commands = [...run.commands.values()].map(({ begin }) => begin);
-  for (const host of everyone) {
+  for (const host of allHosts) {
     const touching = new Set(commands.filter((command) => command.host.startsWith(`${host}.`)).map(({ step }) => step));
     assert.ok(touching.size > 0, `nothing was changed on ${host}`);
     const { output } = await runScriptOn(
@@ -717,7 +717,7 @@ test("… the record shows the run, its user and every step, both next to the ba
 
 test("… independent steps ran concurrently, and steps that safety requires in order did not", () => {
   const lines = readFileSync(join(stackFiles.archive, "transcript.jsonl"), "utf8").split("\n");
-  const runs = readRecord(lines).runs.map((run) => [...run.steps.values()]);
+  const runs = parseRecord(lines).runs.map((run) => [...run.steps.values()]);
   const steps = runs.at(-1) ?? [];
   // With --all, an earlier run took the backups and stopped at the drain.
   const firstTry = runs.findLast((some) => some.some(({ begin }) => begin.resource === "MasterBackup")) ?? [];
@@ -831,7 +831,7 @@ test("no cluster secret appears in the history, the checkpoints and their copies
     ...[...kept, testTranscript].map((path) => [path, readFileSync(path, "latin1")]),
   ];
   for (const [where = "", text = ""] of texts) assert.ok(!secret.test(text), where);
-  for (const host of everyone) {
+  for (const host of allHosts) {
     const { output } = await runScriptOn(
       host,
       "journalctl -q --no-pager | wc -l; journalctl -q --no-pager | grep -cE 'LABCANARY|PRIVATE KEY'",
@@ -876,10 +876,10 @@ test(
   },
 );
 
-nextYearTests(() => stack, everyone);
+secondRetirementTests(() => stack, allHosts);
 
 test("a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master", () =>
-  assertReturnBesideDegradedMaster("master-3", stack));
+  assertReturnWithDegradedMaster("master-3", stack));
 
 test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by restoring its line", () =>
   assertHalfRetirementIsReversed("master-3", stack));
@@ -891,10 +891,10 @@ test("with both options only the disk is left to wipe, and a return restores /et
   assertNothingIsLeft("master-3", stack));
 
 test("destroy harms nothing", async () => {
-  const prints = await Promise.all(everyone.map(fingerprintOf));
+  const prints = await Promise.all(allHosts.map(fingerprintOf));
   const ids = await memberIdsOn("master-0");
   assertSucceeded(await stack.destroy());
-  assert.deepEqual(await Promise.all(everyone.map(fingerprintOf)), prints);
+  assert.deepEqual(await Promise.all(allHosts.map(fingerprintOf)), prints);
   assert.deepEqual(await memberIdsOn("master-0"), ids);
   assert.ok(existsSync(stackFiles.archive));
 });

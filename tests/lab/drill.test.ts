@@ -12,11 +12,11 @@ import { type DrillReport, drillSchema } from "../../providers/backup/drill/repo
 import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
 import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
-import { flipByteIn, newAuthority, repackBackup, resealBackup } from "../backup/drill/spoil.ts";
+import { flipByteIn, newCaShell, repackBackup, updateManifest } from "../backup/drill/spoil.ts";
 import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
 import {
   TestStack,
-  askEtcdctl,
+  labEtcdctl,
   assertSucceeded,
   fingerprintOf,
   memberIdsOn,
@@ -48,9 +48,9 @@ async function setsOnBothSides(): Promise<string[]> {
   return backupSetsOf(here, Date.now()).map(({ name }) => name);
 }
 
-async function drilled(...words: readonly string[]): Promise<DrillReport> {
+async function runDrill(...args: readonly string[]): Promise<DrillReport> {
   rmSync(scratch("drill.json"), { force: true });
-  const ran = await stack.own("drill", ...words, "--json", "--output", scratch("drill.json"));
+  const ran = await stack.own("drill", ...args, "--json", "--output", scratch("drill.json"));
   assert.ok(existsSync(scratch("drill.json")), ran.output);
   const text = readFileSync(scratch("drill.json"), "utf8");
   assert.doesNotMatch(text + ran.output, /LABCANARY|PRIVATE KEY/);
@@ -59,21 +59,21 @@ async function drilled(...words: readonly string[]): Promise<DrillReport> {
   return report;
 }
 
-async function bootedBy(...words: readonly string[]): Promise<NonNullable<DrillReport["booted"]>> {
-  const { booted, cause } = await drilled(...words);
+async function bootedBy(...args: readonly string[]): Promise<NonNullable<DrillReport["booted"]>> {
+  const { booted, cause } = await runDrill(...args);
   assert.ok(booted !== undefined, cause);
   assert.ok(booted.memory > 2 ** 27 && booted.memory < 2 ** 30, `${booted.memory} bytes of memory`);
   return booted;
 }
 
 /** Damages the newest set, returns the reason why its drill fails, and then restores the set. */
-async function causeAfter(spoil: (set: BackupSet) => unknown, ...words: readonly string[]): Promise<string> {
+async function drillFailureAfter(damage: (set: BackupSet) => unknown, ...args: readonly string[]): Promise<string> {
   const set = await newestSet();
   const paths = set.files.flatMap((file) => [file.archive, `${file.archive}.json`]);
   const before = paths.map((path) => [path, readFileSync(path)] as const);
   try {
-    await spoil(set);
-    return (await drilled(...words)).cause ?? "it has passed";
+    await damage(set);
+    return (await runDrill(...args)).cause ?? "it has passed";
   } finally {
     for (const [path, bytes] of before) writeFileSync(path, bytes);
   }
@@ -85,7 +85,7 @@ function replaceSnapshot(set: BackupSet, keys: Readonly<Record<string, string>>)
 until etcdctl endpoint health; do kill -0 $!; sleep 0.2; done; out=$1; shift
 while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot save "$out"`;
   const snapshot = fileOf(set, "etcd-snapshot");
-  const words = [
+  const args = [
     "--net",
     "--pid",
     "--fork",
@@ -96,32 +96,32 @@ while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot 
     snapshot,
     ...Object.entries(keys).flat(),
   ];
-  execFileSync("unshare", words, { cwd: workFolder, stdio: "pipe" });
-  resealBackup(snapshot);
+  execFileSync("unshare", args, { cwd: workFolder, stdio: "pipe" });
+  updateManifest(snapshot);
 }
 
 /** @param member the host whose archive has the etcd that is booted */
-async function assertBrokenOnesAreTold(member: string): Promise<void> {
+async function assertBrokenSetsReported(member: string): Promise<void> {
   const ofMaster = (set: BackupSet, script: string): void => repackBackup(fileOf(set, "master", "master-0"), script);
   const first = ["--master", "master-0.example.com"];
   assert.match(
-    await causeAfter((set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
+    await drillFailureAfter((set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
     /master-2\S+\.tar\.gz is damaged: its sha256 is /,
   );
-  const pages = await causeAfter((set) => {
+  const pages = await drillFailureAfter((set) => {
     flipByteIn(fileOf(set, "etcd-snapshot"), 99_999);
-    resealBackup(fileOf(set, "etcd-snapshot"));
+    updateManifest(fileOf(set, "etcd-snapshot"));
   });
   assert.match(pages, /^restoring \S+\.db failed: .*sha256/);
 
   assert.match(
-    await causeAfter((set) => ofMaster(set, newAuthority("etc/origin/master/ca", "stranger")), ...first),
+    await drillFailureAfter((set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
     /^wrong certificate authority: \S+admin\.kubeconfig of master-0\S+ is signed by a "openshift-signer" that is not in \/etc\/origin\/master\/ca\.crt of master-0\S+, which holds "stranger"/,
   );
-  const ofEtcd = await causeAfter(
+  const ofEtcd = await drillFailureAfter(
     ({ files }) => {
       for (const file of files)
-        if (file.kind === "etcd-config") repackBackup(file.archive, newAuthority("etc/etcd/ca", "stranger"));
+        if (file.kind === "etcd-config") repackBackup(file.archive, newCaShell("etc/etcd/ca", "stranger"));
     },
     ...first,
   );
@@ -132,18 +132,18 @@ async function assertBrokenOnesAreTold(member: string): Promise<void> {
     ),
   );
 
-  execFileSync("sh", ["-c", newAuthority("other", "other-signer")], { cwd: workFolder, stdio: "pipe" });
+  execFileSync("sh", ["-c", newCaShell("other", "other-signer")], { cwd: workFolder, stdio: "pipe" });
   const published = "/kubernetes.io/configmaps/kube-system/extension-apiserver-authentication";
   assert.match(
-    await causeAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
+    await drillFailureAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
     /\.db is a snapshot of another cluster: its APIs trusted a "other-signer"/,
   );
   assert.match(
-    await causeAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
+    await drillFailureAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
     /another cluster, or of an empty etcd/,
   );
   assert.match(
-    await causeAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
+    await drillFailureAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
     /^the API of master-0\S+ does not start from its backup: .*serviceaccounts\.private\.key/,
   );
 }
@@ -178,7 +178,7 @@ test("the set of the first `up` boots, and is compared with the live cluster", a
 });
 
 test("a broken set is reported with its cause, and doctor shows the failure", onlyWithAll, async () => {
-  await assertBrokenOnesAreTold("master-0");
+  await assertBrokenSetsReported("master-0");
   const { output } = await stack.own("doctor");
   assert.match(
     oneLine(output),
@@ -190,7 +190,7 @@ test(
   "a set from another cluster with the same CAs is detected by comparing it with the live cluster",
   onlyWithAll,
   async () => {
-    const other = await causeAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
+    const other = await drillFailureAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
     assert.match(other, /boots, and is a snapshot of another cluster: its namespace kube-system has the uid /);
   },
 );
@@ -352,7 +352,7 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   assertSucceeded(await runScriptOn("master-0", `mv /root/serviceaccounts.private.key ${key}`));
   assert.notEqual(failed.code, 0);
   assert.match(failed.output, /does not boot: the API of master-0\S+ does not start from its backup/);
-  assert.equal((await askEtcdctl("master-0", "member list")).output.trim().split("\n").length, 3);
+  assert.equal((await labEtcdctl("master-0", "member list")).output.trim().split("\n").length, 3);
   assert.equal(
     (await runScriptOn("master-2", "ls /etc/origin/node/pods")).output,
     "apiserver.yaml\ncontroller.yaml\netcd.yaml\n",
@@ -389,7 +389,7 @@ test(
     const { master, member, objects, lacks } = await bootedBy();
     assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
     assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 3, today: 3 }, 1]);
-    await assertBrokenOnesAreTold("etcd-");
+    await assertBrokenSetsReported("etcd-");
     stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
     assert.match((await stack.own("drill")).output, /copying etcd from etcd-0/);
   },

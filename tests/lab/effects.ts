@@ -28,7 +28,7 @@ const changingVerbs = {
 };
 /** Each pattern matches a verb and its arguments, up to the next option. */
 const changePatterns = Object.entries(changingVerbs).map(
-  ([program, some]) => [program, new RegExp(`^${program} (?:.* )?((?:${some})(?: [^-' ]\\S*)*)`)] as const,
+  ([program, verbs]) => [program, new RegExp(`^${program} (?:.* )?((?:${verbs})(?: [^-' ]\\S*)*)`)] as const,
 );
 
 /** Extracts the changes from a command line, such as `oc delete node master-3.example.com`. */
@@ -42,7 +42,7 @@ const changesIn = (command: string): string[] =>
  * Changes that the cluster also makes on its own, each with the query that the step runs first. On a busy machine, that
  * query may always find the change already made.
  */
-const unlessAlreadySo = new Map([["oc patch endpoints kubernetes", "jsonpath={range .subsets[0].addresses[*]}"]]);
+const optionalChanges = new Map([["oc patch endpoints kubernetes", "jsonpath={range .subsets[0].addresses[*]}"]]);
 
 /** Matches a restart's note for a load balancer whose runtime socket cannot disable a server. */
 const takenOutByEdit = /^(\S+): `disabled` on its server lines, reload$/;
@@ -94,7 +94,7 @@ export class ObservedEffects {
     const watched = steps.filter((step) => this.#before.has(step.host.split(".")[0] ?? ""));
     const expected = new Set(commandsOf(watched).flatMap(changesIn));
     const wasTried = (action: string): boolean => {
-      const question = unlessAlreadySo.get(action);
+      const question = optionalChanges.get(action);
       return done.has(action) || (question !== undefined && commands.some((line) => line.includes(question)));
     };
     return [
@@ -118,7 +118,7 @@ function fileDifferences(
   host: string,
   changed: readonly string[],
   steps: readonly StepDocument[],
-  besides: readonly string[],
+  alsoEdited: readonly string[],
 ): string[] {
   const kept = changed.filter((path) => path.includes(".before-"));
   const edited = new Set(steps.flatMap(({ files }) => files.map(({ path }) => path)));
@@ -132,7 +132,7 @@ function fileDifferences(
   const isLink = (path: string) => path.endsWith(".target.wants") && words.has("/disable");
   return [
     ...changed
-      .filter((path) => !kept.includes(path) && !edited.has(path) && !besides.includes(path))
+      .filter((path) => !kept.includes(path) && !edited.has(path) && !alsoEdited.includes(path))
       .filter((path) => !isNamed(path) && !isLeft(path) && !isLink(path))
       .map((path) => `${host}: not planned: ${path}`),
     ...[...edited].filter((path) => !changed.includes(path)).map((path) => `${host}: not edited: ${path}`),

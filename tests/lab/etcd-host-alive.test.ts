@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import { assertEtcdServiceOff, assertMembers, assertNothingToDo, besideClients } from "./members.ts";
-import { TestStack, askEtcdctl, assertSucceeded, makeLeader, memberIdsByHost, runScriptOn } from "./stack.ts";
+import { assertEtcdServiceOff, assertMembers, assertNothingToDo, underClientLoad } from "./members.ts";
+import { TestStack, labEtcdctl, assertSucceeded, makeLeader, memberIdsByHost, runScriptOn } from "./stack.ts";
 
 const threeMasters = ["master-0", "master-1", "master-2"];
 const staying = ["etcd-1", "etcd-2", "etcd-3"];
-const authorityScript = "cd /etc/etcd && find ca generated_certs -type f | sort | xargs sha256sum";
+const caHashScript = "cd /etc/etcd && find ca generated_certs -type f | sort | xargs sha256sum";
 
 test("the leader, which holds the CA, is retired although pulumi is killed repeatedly", async () => {
   await resetLab({ masters: 3, shape: ["etcd-apart"] });
@@ -22,14 +22,14 @@ test("the leader, which holds the CA, is retired although pulumi is killed repea
   );
   assertSucceeded(await stack.up());
   await makeLeader("etcd-0");
-  const authority = (await runScriptOn("etcd-0", authorityScript)).output;
+  const authority = (await runScriptOn("etcd-0", caHashScript)).output;
   stack.edit((text) => text.replace(/^ {2}openshift-masters:lab:/m, "  openshift-masters:credentials: destroy\n$&"));
   const preview = await stack.drop("etcd-0").previewInBrief();
   assertSucceeded(preview);
   assert.match(preview.output, /Retire etcd-0\.example\.com \(192\.168\.55\.41\), a host of etcd\n/);
   assert.match(preview.output, /masters 3, as before · etcd 4 of 4 healthy → 3/);
 
-  await besideClients("the leader of 3.2.32 leaves", [...staying, "etcd-0"], async () => {
+  await underClientLoad("the leader of 3.2.32 leaves", [...staying, "etcd-0"], async () => {
     await stack.killedBy("CertificateAuthority:hand-over:in:kill-engine");
     await stack.killedBy("EtcdMembership:stop-leader:in:kill-engine");
     await stack.killedBy("FlannelNetwork:restart-flannel:before:kill-engine");
@@ -37,7 +37,7 @@ test("the leader, which holds the CA, is retired although pulumi is killed repea
   });
   await assertMembers(staying, threeMasters);
   await assertEtcdServiceOff("etcd-0");
-  assert.equal((await runScriptOn("etcd-1", authorityScript)).output, authority);
+  assert.equal((await runScriptOn("etcd-1", caHashScript)).output, authority);
   const { report } = (await stack.outputs()) as { report: Record<string, { credentials: { path: string }[] }> };
   const left = report["etcd-0.example.com"]?.credentials.map(({ path }) => path);
   assert.deepEqual(left, ["/backup/etcd-0.example.com", "/var/lib/etcd"]);
@@ -46,7 +46,7 @@ test("the leader, which holds the CA, is retired although pulumi is killed repea
 });
 
 test("a member that was removed manually before the cluster was adopted counts as drift", async () => {
-  await askEtcdctl("etcd-1", `member remove ${(await memberIdsByHost("etcd-1")).get("etcd-3") ?? ""}`);
+  await labEtcdctl("etcd-1", `member remove ${(await memberIdsByHost("etcd-1")).get("etcd-3") ?? ""}`);
   const stack = await TestStack.create("by-hand", 3);
   assertSucceeded(await stack.drop("etcd-0").drop("etcd-3").up());
   const refreshed = await stack.refresh();

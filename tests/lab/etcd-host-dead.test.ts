@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import { assertDoneWithoutRisks, assertMembers, besideClients, refusedPreview } from "./members.ts";
+import { assertDoneWithoutRisks, assertMembers, underClientLoad, refusedPreview } from "./members.ts";
 import { TestStack, assertSucceeded, cutLink, makeLeader, runScriptOn } from "./stack.ts";
 
 const threeMasters = ["master-0", "master-1", "master-2"];
@@ -20,7 +20,7 @@ test("a master is retired while an etcd host is dead", async () => {
   assert.match(await refusedPreview(stack.drop("master-3")), /acknowledge: \[member-down:etcd-0\.example\.com\]/);
 
   stack.acknowledge("member-down:etcd-0.example.com");
-  await besideClients("a master retires beside a dead host of etcd", living, async () =>
+  await underClientLoad("a master retires beside a dead host of etcd", living, async () =>
     assertSucceeded(await stack.up()),
   );
   assert.equal((await runScriptOn("master-0", "oc get nodes -o name | wc -l")).output, "3\n");
@@ -37,7 +37,7 @@ test("the dead host is retired by deleting its line, and its CA is taken from it
     /acknowledge: \[host-gone:etcd-0\.example\.com\]/,
   );
   stack.acknowledge("host-gone:etcd-0.example.com");
-  await besideClients("a dead host of etcd leaves", living, async () => {
+  await underClientLoad("a dead host of etcd leaves", living, async () => {
     await stack.killedBy("EtcdMembership:remove-member:after:kill-engine");
     assertSucceeded(await stack.up());
   });

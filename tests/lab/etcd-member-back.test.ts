@@ -2,9 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import { masterFacts } from "../../providers/cluster/master/facts.ts";
+import { parseMasterFacts } from "../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../providers/cluster/master/probe.ts";
-import { assertDoneWithoutRisks, assertMembers, assertNothingToDo, besideClients, refusedPreview } from "./members.ts";
+import {
+  assertDoneWithoutRisks,
+  assertMembers,
+  assertNothingToDo,
+  underClientLoad,
+  refusedPreview,
+} from "./members.ts";
 import { apiProcessesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "./stack.ts";
 
@@ -34,7 +40,7 @@ test("a damaged member is refused with both remedies, and `etcd: false` removes 
   );
 
   stack.withMember("master-0", false).acknowledge("below-three-masters", "even-members");
-  await besideClients("a damaged member leaves", others, async () => {
+  await underClientLoad("a damaged member leaves", others, async () => {
     await stack.killedBy("EtcdMembership:remove-member:in:kill-engine");
     const ran = await stack.upInBrief();
     assertSucceeded(ran);
@@ -56,7 +62,7 @@ test("a damaged member is refused with both remedies, and `etcd: false` removes 
 test("without `etcd: false` it rejoins as a new member with empty data, although pulumi is killed repeatedly", async () => {
   stack.withMember("master-0", true);
   const apis = await apiProcessesOn(threeMasters);
-  await besideClients("it joins again", threeMasters, async () => {
+  await underClientLoad("it joins again", threeMasters, async () => {
     // The pod is running, but its member has not been added yet.
     await stack.killedBy("EtcdMembership:join-member:in:kill-engine");
     await stack.killedBy("MasterConfig:edit:after:kill-engine");
@@ -69,6 +75,8 @@ test("without `etcd: false` it rejoins as a new member with empty data, although
   assert.match((await runScriptOn("master-0", "cat /var/lib/etcd/member.removed-*/wal/*.wal")).output, /^damaged/);
   await assertNothingToDo(stack);
   assert.deepEqual(await apiProcessesOn(threeMasters), apis);
-  const facts = masterFacts((await runScriptOn("master-1", masterProbe({ address: "", backupDirectory: "/" }))).output);
+  const facts = parseMasterFacts(
+    (await runScriptOn("master-1", masterProbe({ address: "", backupDirectory: "/" }))).output,
+  );
   assert.equal(facts.apiEtcdUrls?.length, 2, "the probe finds the members that the running API has read");
 });

@@ -13,7 +13,7 @@ import {
   assertEtcdServiceOff,
   assertMembers,
   assertNothingToDo,
-  besideClients,
+  underClientLoad,
   refusedPreview,
   upAsPlanned,
 } from "./members.ts";
@@ -43,7 +43,7 @@ test("a live host that leads etcd is retired as planned, although the state lack
   await makeStateOld();
   await makeLeader("etcd-2");
   stack.drop("etcd-2").acknowledge(...fewer);
-  await besideClients("the leader of 3.3.25 leaves", ["master-0", "master-1", "etcd-2"], async () => {
+  await underClientLoad("the leader of 3.3.25 leaves", ["master-0", "master-1", "etcd-2"], async () => {
     const { plan, ran } = await upAsPlanned(stack, Object.keys(stack.hosts));
     assert.equal(plan.title, "Retire etcd-2.example.com (192.168.55.43), a host of etcd");
     assert.match(ran.output, /move etcd's leadership from etcd-2/);
@@ -56,7 +56,7 @@ test("a live host that leads etcd is retired as planned, although the state lack
 test("a master's healthy member can be removed on its own, and rejoins as the second member only if that is acknowledged", async () => {
   await makeLeader("master-1");
   stack.withMember("master-1", false);
-  await besideClients("a master's member leaves", ["master-0", "master-1"], async () => {
+  await underClientLoad("a master's member leaves", ["master-0", "master-1"], async () => {
     await stack.killedBy("EtcdMembership:move-leader:in:kill-engine");
     assertSucceeded(await stack.up());
   });

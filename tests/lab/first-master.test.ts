@@ -15,11 +15,11 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { containerName, podman } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { faultKinds, faultsFrom } from "../../providers/remote/fault-injection/faults.ts";
+import { faultKinds, parseFaults } from "../../providers/remote/fault-injection/faults.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import {
   TestStack,
-  askEtcdctl,
+  labEtcdctl,
   assertSucceeded,
   cutLink,
   eventually,
@@ -32,14 +32,14 @@ import {
 
 const stayingAfterFirst = ["master-1", "master-2", "master-3"];
 const [oldFirst, newFirst] = ["master-0", "master-1"];
-const authorityLocations =
+const caLocations =
   "/etc/origin/master/ca.serial.txt /etc/etcd/ca /etc/etcd/generated_certs /etc/origin/logging /etc/origin/service-catalog";
 /** Returns the names, owners, modes and hashes of the CAs' files on a host. */
-const authorityFiles = async (host: string): Promise<string> =>
+const caFilesOn = async (host: string): Promise<string> =>
   (
     await runScriptOn(
       host,
-      `find ${authorityLocations} -printf '%p %m %U:%G\\n' | sort; find ${authorityLocations} -type f -exec sha256sum {} + | sort -k2`,
+      `find ${caLocations} -printf '%p %m %U:%G\\n' | sort; find ${caLocations} -type f -exec sha256sum {} + | sort -k2`,
     )
   ).output;
 
@@ -110,7 +110,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     await makeLeader("master-1", "master-2", "master-3");
     stack = await TestStack.create("first-alive");
     assertSucceeded(await stack.up());
-    before0 = await authorityFiles(oldFirst);
+    before0 = await caFilesOn(oldFirst);
     serial = (await runScriptOn(oldFirst, "cat /etc/origin/master/ca.serial.txt")).output;
     ids = await memberIdsOn(newFirst);
     assert.match(before0, /\/etc\/etcd\/ca\/ca\.key/);
@@ -127,7 +127,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
 
   test("the injected faults include every kind", () => {
     const kinds = new Set(
-      Object.values(interruptions).flatMap((faults) => faultsFrom(faults.join()).map(({ kind }) => kind)),
+      Object.values(interruptions).flatMap((faults) => parseFaults(faults.join()).map(({ kind }) => kind)),
     );
     assert.deepEqual([...kinds].toSorted(), [...faultKinds].toSorted());
   });
@@ -165,7 +165,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
       2,
     );
     assert.equal((await memberIdsOn(newFirst)).length, 4, "killed right before the removal");
-    assert.match((await askEtcdctl(oldFirst, "endpoint health")).output, /is healthy/);
+    assert.match((await labEtcdctl(oldFirst, "endpoint health")).output, /is healthy/);
     assert.ok(result.output.indexOf("[CertificateAuthority] 1/") < result.output.indexOf("[LoadBalancerPool"));
     assert.match(result.output, /restored on trial|rehears/i);
     const state = execFileSync(
@@ -238,7 +238,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     assert.equal(left.length, 3);
     assert.ok(left.every((id) => ids.includes(id)));
     for (const host of stayingAfterFirst)
-      assert.match((await askEtcdctl(host, "endpoint health")).output, /is healthy/);
+      assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
   });
 
   test("the end state is that of an undisturbed run, and no lock is left behind", async () => {
@@ -272,7 +272,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
   });
 
   test("the new holder has the same files, owners and modes, the other masters have the serial, and nothing is left over", async () => {
-    assert.equal(await authorityFiles(newFirst), before0);
+    assert.equal(await caFilesOn(newFirst), before0);
     for (const host of stayingAfterFirst)
       assert.equal((await runScriptOn(host, "cat /etc/origin/master/ca.serial.txt")).output, serial, host);
     for (const host of ["master-2", "master-3"])
@@ -310,7 +310,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
       );
       assert.equal(put.output, "put\n");
     });
-    const added = await askEtcdctl(newFirst, `member add ${name} --peer-urls=https://${address}:2380`);
+    const added = await labEtcdctl(newFirst, `member add ${name} --peer-urls=https://${address}:2380`);
     assert.match(added.output, /ETCD_INITIAL_CLUSTER="([^"]+)"/);
     const cluster = /ETCD_INITIAL_CLUSTER="([^"]+)"/.exec(added.output)?.[1] ?? "";
     const start = await runScriptOn(
@@ -321,13 +321,13 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     assertSucceeded(start);
     await eventually("four healthy members", 60, async () => {
       const answers = await Promise.all(
-        [oldFirst, ...stayingAfterFirst].map((host) => askEtcdctl(host, "endpoint health 2>&1")),
+        [oldFirst, ...stayingAfterFirst].map((host) => labEtcdctl(host, "endpoint health 2>&1")),
       );
       return answers.every(({ output }) => output.includes("is healthy"))
         ? undefined
         : answers.map(({ output }) => output).join("");
     });
-    assert.equal((await askEtcdctl(newFirst, "member list")).output.trim().split("\n").length, 4);
+    assert.equal((await labEtcdctl(newFirst, "member list")).output.trim().split("\n").length, 4);
   });
 
   test("the undeclared member is refused with the line to declare it, and nothing is left to do once it is removed manually", async () => {
@@ -341,7 +341,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
       ),
     );
     assert.equal((await memberIdsOn(newFirst)).length, 4);
-    assert.match((await askEtcdctl(newFirst, `member remove ${id}`)).output, /removed from cluster/);
+    assert.match((await labEtcdctl(newFirst, `member remove ${id}`)).output, /removed from cluster/);
     await eventually("etcd of the retired machine has ended", 60, async () => {
       const { code } = await runScriptOn(oldFirst, "pidof etcd");
       return code === 0 ? "it runs" : undefined;
@@ -365,7 +365,7 @@ describe("a dead first master", onlyWithAll, () => {
     writeFileSync(key, `${identity}\n`, { mode: 0o600 });
     writeFileSync(open, `${await identityToRecipient(identity)}\n`);
     stack.edit((text) => text.replace("    keep: 7\n", `    keep: 2\n    encrypt: ${open}\n    identity: ${key}\n`));
-    before0 = await authorityFiles(oldFirst);
+    before0 = await caFilesOn(oldFirst);
     assertSucceeded(await stack.up());
     await podman("kill", containerName(oldFirst));
     stack.drop(oldFirst);
@@ -410,7 +410,7 @@ describe("a dead first master", onlyWithAll, () => {
     assert.doesNotMatch(seen.output, /master-0\.example\.com: (back up|API off|controllers off)/);
     const ran = await stack.up();
     assertSucceeded(ran);
-    assert.equal(await authorityFiles(newFirst), before0);
+    assert.equal(await caFilesOn(newFirst), before0);
     await sign("master-9.example.com", "192.168.55.99");
     assert.deepEqual((await stack.outputs())["certificateAuthorities"], {
       openshift: "master-1.example.com",
@@ -442,7 +442,7 @@ describe("a dead first master", onlyWithAll, () => {
     });
     assert.deepEqual(await memberIdsOn(newFirst), ids, "its member is gone for good");
     for (const host of stayingAfterFirst)
-      assert.match((await askEtcdctl(host, "endpoint health")).output, /is healthy/);
+      assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
     const ran = await stack.up();
     assertSucceeded(ran);
     assert.match(ran.output, /19 unchanged/);

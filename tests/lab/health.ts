@@ -76,7 +76,7 @@ async function assertDoctorFindsAll(stack: TestStack): Promise<void> {
   assert.deepEqual(unchecked, []);
 }
 
-export async function assertReturnBesideDegradedMaster(host: string, stack: TestStack): Promise<void> {
+export async function assertReturnWithDegradedMaster(host: string, stack: TestStack): Promise<void> {
   const masters = (await stack.outputs())["masters"] as string[];
   const config = readFileSync(stack.config, "utf8");
   const fault = /degraded the controllers of master-1\S+ are disabled: to start them, move /;

@@ -9,7 +9,7 @@ const lookupScript = (lookup: string): string =>
   `awk '$1 == "nameserver" { print $2; if ($2 != "127.0.0.1") other = 1 } END { exit other }' /etc/resolv.conf || exit 0
   RES_OPTIONS="timeout:30 attempts:5" busybox timeout 60 ${lookup} 2>&1 || echo "exit $?"`;
 
-export async function assertLabIsClosed(hosts: readonly string[]): Promise<void> {
+export async function assertLabIsIsolated(hosts: readonly string[]): Promise<void> {
   const format = "{{.NetworkInterface}} internal={{.Internal}} dns={{.DNSEnabled}}";
   const network = await podman("network", "inspect", labNetwork.name, "--format", format);
   const [bridge = "", ...settings] = network.trim().split(" ");

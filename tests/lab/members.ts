@@ -3,21 +3,21 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { everyHost, isMasterName, qualifiedName, workFolder } from "../../lab/cluster.ts";
-import { loadInWords, startLoad } from "../../lab/load.ts";
+import { describeLoad, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { startWriter, writtenInWords } from "../../lab/writer.ts";
+import { startWriter, describeWrites } from "../../lab/writer.ts";
 import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { ObservedEffects } from "./effects.ts";
-import { type PulumiRun, type TestStack, askEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
+import { type PulumiRun, type TestStack, labEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
 
 /**
  * Runs the work under load. No request through either load balancer may fail, and no acknowledged write to these
  * members may be lost. The writes are read back from the first member.
  */
-export async function besideClients(
+export async function underClientLoad(
   what: string,
   members: readonly string[],
   work: () => Promise<unknown>,
@@ -30,10 +30,10 @@ export async function besideClients(
   const [clients, written] = await Promise.all([load.stop(), writer.stop(addresses[0] ?? "")]);
   if (done.status === "rejected") throw done.reason;
   const took = ((Date.now() - started) / 1000).toFixed(0);
-  console.log(`${what}: ${took} s; clients: ${loadInWords(clients)}; ${writtenInWords(written)}`);
+  console.log(`${what}: ${took} s; clients: ${describeLoad(clients)}; ${describeWrites(written)}`);
   assert.deepEqual(clients.failed, []);
   assert.deepEqual(written.lost, []);
-  assert.ok(written.acknowledged > 50, writtenInWords(written));
+  assert.ok(written.acknowledged > 50, describeWrites(written));
 }
 
 /** Previews and applies exactly that plan, and asserts that the changes on these hosts match it. */
@@ -85,7 +85,7 @@ export async function assertMembers(members: readonly string[], masters: readonl
     assert.deepEqual(hostsIn((await runScriptOn(host, script)).output), wanted, `${host}: ${script}`);
   for (const host of members) {
     assert.deepEqual([...(await memberIdsByHost(host)).keys()].toSorted(), wanted, host);
-    assert.match((await askEtcdctl(host, "endpoint health 2>&1")).output, /is healthy/, host);
+    assert.match((await labEtcdctl(host, "endpoint health 2>&1")).output, /is healthy/, host);
     await named(host, "grep '^ETCD_INITIAL_CLUSTER *=' /etc/etcd/etcd.conf | tr -d ' '");
   }
   for (const host of [...masters, "node-0"]) {

@@ -3,19 +3,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { labHosts } from "../../lab/cluster.ts";
 import { connectToEtcd, setSpaceAlarm } from "../../lab/etcd-grpc.ts";
-import { askEtcdctl, eventually, runScriptOn } from "./stack.ts";
+import { labEtcdctl, eventually, runScriptOn } from "./stack.ts";
 
 const hosts = labHosts(4);
 
 const listMembers = async (): Promise<string[]> =>
-  (await askEtcdctl("master-0", "member list")).output.trim().split("\n");
+  (await labEtcdctl("master-0", "member list")).output.trim().split("\n");
 const idAt = async (url: string): Promise<string> =>
   (await listMembers()).find((line) => line.includes(url))?.split(",")[0] ?? "none";
 
 /** Adds a member manually, runs `check`, and removes the member even if the check fails. */
 async function withMember(words: string, url: string, check: (id: string) => Promise<void>): Promise<void> {
   await eventually("the member is added", 60, async () => {
-    const { output } = await askEtcdctl("master-0", `member add ${words} --peer-urls=${url}`);
+    const { output } = await labEtcdctl("master-0", `member add ${words} --peer-urls=${url}`);
     return output.includes("added to cluster") ? undefined : output;
   });
   const id = await idAt(url);
@@ -23,7 +23,7 @@ async function withMember(words: string, url: string, check: (id: string) => Pro
     await check(id);
   } finally {
     await eventually("the member is removed again", 60, async () => {
-      await askEtcdctl("master-0", `member remove ${id}`);
+      await labEtcdctl("master-0", `member remove ${id}`);
       return (await idAt(url)) === "none" ? undefined : id;
     });
   }
@@ -56,7 +56,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
         await start("master-3.example.com");
         await refused(new RegExp(`refusing to choose: 2 etcd members fit master-3\\.example\\.com: .*${id}`));
       } finally {
-        await askEtcdctl("master-0", `member remove ${id}`);
+        await labEtcdctl("master-0", `member remove ${id}`);
         await runScriptOn("master-3", "systemctl stop twin; rm -rf /var/twin");
       }
     }));
@@ -81,7 +81,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
         session.destroy();
       }
     });
-    assert.equal((await askEtcdctl("master-0", "alarm list")).output.trim(), "");
+    assert.equal((await labEtcdctl("master-0", "alarm list")).output.trim(), "");
   });
 }
 

@@ -3,15 +3,15 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { stackFiles } from "../../lab/stack.ts";
-import { transcriptIn } from "../../providers/remote/record/transcript.ts";
-import { playOnModel, stepsInTranscript } from "../simulation/operations.ts";
+import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
+import { runOnModel, stepsInTranscript } from "../simulation/operations.ts";
 import { operationStories, operationsOf } from "../states/recording.ts";
 import { prepareOnLab, withAdoptedLab } from "./operations.ts";
 import { assertSucceeded, makeLeader } from "./stack.ts";
 
 for (const story of operationStories)
   test(Object.keys(story.operations).join(", "), async () => {
-    const modelled = await playOnModel(story);
+    const modelled = await runOnModel(story);
     await withAdoptedLab(story, { name: "model" }, async (stack) => {
       for (const [at, [operation, killedAfter]] of operationsOf(story).entries()) {
         // As in the simulator, the leader is a remaining master.
@@ -19,7 +19,7 @@ for (const story of operationStories)
         await prepareOnLab[operation](stack);
         await stack.killedBy(`${killedAfter}:after:kill-engine`);
         assertSucceeded(await stack.up());
-        const transcript = readFileSync(transcriptIn(stackFiles.archive), "utf8");
+        const transcript = readFileSync(transcriptPathIn(stackFiles.archive), "utf8");
         assert.deepEqual(stepsInTranscript(transcript), modelled[at]?.steps, operation);
       }
     });

@@ -10,7 +10,7 @@ import {
   type PulumiRun,
   type TestStack,
   cutLink,
-  askEtcdctl,
+  labEtcdctl,
   eventually,
   fingerprintOf,
   makeLeader,
@@ -26,7 +26,7 @@ const logIns = async (host: string): Promise<number> =>
   Number((await runScriptOn(host, "journalctl -u ssh -o cat --no-pager | grep -c 'session opened'")).output);
 
 /** @param current returns the stack, which has three masters after two were retired */
-export function nextYearTests(current: () => TestStack, everyone: readonly string[]): void {
+export function secondRetirementTests(current: () => TestStack, everyone: readonly string[]): void {
   let visits = 0;
 
   test(
@@ -73,7 +73,7 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
         .drop(leaving)
         .acknowledge(...risks);
       await makeLeader(leaving);
-      assert.match((await askEtcdctl("master-0", "version")).output, /etcdctl version: 3\.2\.32/);
+      assert.match((await labEtcdctl("master-0", "version")).output, /etcdctl version: 3\.2\.32/);
       const seen = await stack.preview();
       assertSucceeded(seen);
       assert.match(
@@ -127,10 +127,10 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
       "ls /etc/origin/master/*.key /etc/origin/master/admin.kubeconfig /etc/etcd/*.key /root/.kube/config 2>/dev/null; ls -d /var/lib/etcd/member",
     );
     assert.equal(keys, "/var/lib/etcd/member\n");
-    const listed = (await askEtcdctl("master-0", "member list")).output.trim().split("\n");
+    const listed = (await labEtcdctl("master-0", "member list")).output.trim().split("\n");
     assert.equal(listed.length, 2);
     for (const host of ["master-0", "master-1"])
-      assert.match((await askEtcdctl(host, "endpoint health 2>&1")).output, /is healthy/);
+      assert.match((await labEtcdctl(host, "endpoint health 2>&1")).output, /is healthy/);
     assert.equal(
       (await runScriptOn("master-0", "oc get nodes -o name")).output,
       "node/master-0.example.com\nnode/master-1.example.com\n",

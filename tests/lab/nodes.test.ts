@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { askLabApi } from "../../lab/cluster-api.ts";
+import { requestLabApi } from "../../lab/cluster-api.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
 import { stackFiles } from "../../lab/stack.ts";
@@ -10,7 +10,7 @@ import { allowNoDisruption, allowOneDisruption } from "../../lab/workloads.ts";
 import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
 import {
-  besideRouteClients,
+  underRouteLoad,
   labNodeNames,
   nodeServiceStateOn,
   resetLabWithNodes,
@@ -37,7 +37,7 @@ async function assertRetired(names: readonly string[], staying: number): Promise
 
 /** Makes node-0 the NFS server of a volume, sees `up` refused, and pastes the suggested `acknowledge` line. */
 async function acceptLossOfVolume(): Promise<void> {
-  await askLabApi("POST", "/api/v1/persistentvolumes", {
+  await requestLabApi("POST", "/api/v1/persistentvolumes", {
     metadata: { name: "registry-volume" },
     spec: {
       capacity: { storage: "1Gi" },
@@ -86,7 +86,7 @@ test("a node that serves a volume is refused, and then the preview shows which p
 test("two are drained while the third is blocked; later runs finish all three, and no request fails", async () => {
   const apis = await apiProcessesOn(threeMasters);
   const started = Date.now();
-  const { requests } = await besideRouteClients(async () => {
+  const { requests } = await underRouteLoad(async () => {
     const blocked = await stack.own("up", "--yes", "--skip-preview", "--stack", stack.name);
     assert.notEqual(blocked.code, 0);
     assert.match(
@@ -142,7 +142,7 @@ test(
       /would stay Pending: shop\/filler-\S+, .* since no host that stays has lab\.example\.com\/kubelet=simulated/,
     );
     stack.edit(() => five);
-    await besideRouteClients(async () => {
+    await underRouteLoad(async () => {
       await stack.killedBy("NodeDrain:drain-node:in:kill-engine");
       await stack.killedBy("NodeRemoval:delete-node:after:kill-engine");
       await upAsPlanned(stack, [...threeMasters, ...many]);
@@ -154,7 +154,7 @@ test(
 
 test("a node and a master leave in one change", onlyWithAll, async () => {
   stack.drop("node-8").drop("master-2").acknowledge("below-three-masters", "even-members");
-  await besideRouteClients(async () => {
+  await underRouteLoad(async () => {
     const { plan } = await upAsPlanned(stack, [...threeMasters, "lb-0", "lb-1", "node-8"]);
     assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire the node node-8\.example\.com/);
   });

@@ -22,7 +22,7 @@ export async function resetLabWithNodes(name: string): Promise<LabWithNodes> {
 }
 
 /** Runs the work under application load, and asserts that no request failed. */
-export async function besideRouteClients(work: () => Promise<unknown>): Promise<RouteLoadResult> {
+export async function underRouteLoad(work: () => Promise<unknown>): Promise<RouteLoadResult> {
   const load = startRouteLoad();
   try {
     await work();

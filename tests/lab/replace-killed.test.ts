@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
-import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
-import { assertServing, declareMaster, furnish, masterFilesOn, readyMachineFor } from "./replacements.ts";
+import { assertMembers, assertNothingToDo, underClientLoad } from "./members.ts";
+import { assertServing, declareMaster, addSpecialFiles, masterFilesOn, readyMachineFor } from "./replacements.ts";
 import { assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, changeNetworkOf, memberIdsOn } from "./stack.ts";
 
@@ -15,7 +15,7 @@ let stack: TestStack;
 
 test("a firewall stops the run before etcd is touched, and later runs survive a kill within each kind of step", async () => {
   await resetLab({ masters: 3 });
-  for (const host of three) await furnish(host);
+  for (const host of three) await addSpecialFiles(host);
   stack = await TestStack.create("replace-killed", 3);
   assertSucceeded(await stack.up());
   const stay = ["master-0", "master-1"];
@@ -25,7 +25,7 @@ test("a firewall stops the run before etcd is touched, and later runs survive a 
   stack.acknowledge(await readyMachineFor("master-2"));
   const firewall = (verb: string): void =>
     changeNetworkOf("master-2", "ip", "rule", verb, "ipproto", "tcp", "sport", "2380", "blackhole");
-  await besideClients("it comes back through kills", stay, async () => {
+  await underClientLoad("it comes back through kills", stay, async () => {
     await stack.killedBy("MasterReturn:restore-master:in:kill-engine");
     firewall("add");
     assert.match((await stack.up()).output, /does not get through to master-2\S+ \(192\.168\.55\.13\) on port 2380: /);
@@ -52,7 +52,7 @@ test("the first master is retired while it is dead, and comes back on an empty m
   stack.drop("master-0").acknowledge("host-gone:master-0.example.com", "below-three-masters", "even-members");
   assertSucceeded(await stack.up());
   declareMaster(stack, "master-0").acknowledge(await readyMachineFor("master-0"));
-  await besideClients("a retired master comes back on a new machine", stay, async () => {
+  await underClientLoad("a retired master comes back on a new machine", stay, async () => {
     assertSucceeded(await stack.up());
   });
   assert.deepEqual(await editedFilesOn([...stay, ...balancersAndNode]), files);
@@ -65,7 +65,7 @@ test("a scaled-up master replaces one that has since died, despite a kill during
   const after = ["master-0", "master-2", await scaleUpMaster()];
   await loseMachine("master-1");
   declareMaster(stack, "master-3").drop("master-1").acknowledge("host-gone:master-1.example.com");
-  await besideClients("one master replaces a dead one", after, async () => {
+  await underClientLoad("one master replaces a dead one", after, async () => {
     await stack.killedBy("LoadBalancerPool:balance:in:kill-engine");
     assertSucceeded(await stack.up());
   });

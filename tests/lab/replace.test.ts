@@ -8,12 +8,12 @@ import { resetLab } from "../../lab/lab.ts";
 import { loseMachine, newMachineFor } from "../../lab/new-machine.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
 import { addHostServices, addHostSettings, addSdn, delaySdn } from "../../lab/stand-ins.ts";
-import { assertMembers, assertNothingToDo, besideClients, refusedPreview, upAsPlanned } from "./members.ts";
+import { assertMembers, assertNothingToDo, underClientLoad, refusedPreview, upAsPlanned } from "./members.ts";
 import {
   assertSavedWithoutVolume,
   assertServing,
   declareMaster,
-  furnish,
+  addSpecialFiles,
   machineRisk,
   masterFilesOn,
 } from "./replacements.ts";
@@ -32,7 +32,7 @@ const sdnSeconds = 40;
 
 test("a new machine gets nothing until its host key and its id are confirmed, and it has the images", async () => {
   await resetLab({ masters: 3 });
-  await furnish("master-0");
+  await addSpecialFiles("master-0");
   await addSdn(["master-0", ...stay]);
   for (const host of ["master-0", ...stay]) await addHostSettings(host, [8443, 2379, 2380, 10250, 8444]);
   stack = await TestStack.create("replace", 3);
@@ -63,7 +63,7 @@ test("the first master is restored from its archive in one run, and the other ma
   const lost = (await memberIdsByHost("master-1")).get("master-0");
   await delaySdn("master-0", sdnSeconds);
   assertSucceeded(await runScriptOn("master-0", "mkdir /root/.kube; echo another cluster >/root/.kube/config"));
-  await besideClients("the first master comes back on a new machine", stay, async () => {
+  await underClientLoad("the first master comes back on a new machine", stay, async () => {
     const { plan, ran } = await upAsPlanned(stack, others);
     const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is back: ")).replace(/\s+/g, " ");
     assert.match(end, / notes master-1\S+ cannot reach port 8053 of master-0\S+: open it in the firewall/);
@@ -107,7 +107,7 @@ test("one run adopts a master that was scaled up, completes it, and retires anot
   await addSdn([added]);
   const after = ["master-0", "master-2", added];
   declareMaster(stack, added).drop("master-1").acknowledge();
-  await besideClients("one master replaces another", after, async () => {
+  await underClientLoad("one master replaces another", after, async () => {
     const { plan, ran } = await upAsPlanned(stack, [...others, "master-0", added]);
     assert.equal(plan.title, "Adopt master-3.example.com. Retire master-1.example.com (192.168.55.12)");
     assert.match(ran.output, /master-3\.example\.com is adopted; master-1\.example\.com is retired: /);

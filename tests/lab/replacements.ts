@@ -9,7 +9,7 @@ import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
  * Adds realistic special cases to a host: the links that a kubelet and openshift-ansible create, a file that describes
  * the hardware, a mounted pod volume that contains a pipe, and a configuration folder that is a mount point.
  */
-export async function furnish(host: string): Promise<void> {
+export async function addSpecialFiles(host: string): Promise<void> {
   const script = `set -e; cd /etc/origin
 mkdir -p node/certificates generated-configs/a /etc/sysconfig/network-scripts
 cp node/server.key node/certificates/kubelet-client-2026.pem && chown 12:34 node/certificates/*

@@ -8,7 +8,7 @@ import { qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { type DocumentBlock, blocksOf, filledIn, missingLine } from "./document.ts";
-import { type PulumiRun, TestStack, askEtcdctl, eventually, runScriptOn } from "./stack.ts";
+import { type PulumiRun, TestStack, labEtcdctl, eventually, runScriptOn } from "./stack.ts";
 
 const etcdMasters = ["master-0", "master-1", "master-2", "master-3"];
 const others = etcdMasters.slice(1);
@@ -21,7 +21,7 @@ let count: string;
 let values: Record<string, string>;
 
 const countAt = async (host: string, rev: string): Promise<string> => {
-  const { output } = await askEtcdctl(
+  const { output } = await labEtcdctl(
     host,
     `get "" --from-key --keys-only --limit 1 --rev ${rev} -w fields | grep '"Count"'`,
   );
@@ -173,11 +173,11 @@ test("etcd is rebuilt from the snapshot after it was destroyed on every master",
 
 test("… every member is healthy and holds what the snapshot held", async () => {
   for (const host of etcdMasters) {
-    const listed = (await askEtcdctl(host, "member list")).output.trim().split("\n");
+    const listed = (await labEtcdctl(host, "member list")).output.trim().split("\n");
     assert.equal(listed.length, 4, listed.join("\n"));
     for (const master of etcdMasters)
       assert.ok(listed.some((line) => line.includes(`, started, ${qualifiedName(master)}, `)));
-    assert.match((await askEtcdctl(host, "endpoint health")).output, /is healthy/);
+    assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
     assert.equal(await countAt(host, revision), count);
     const { output } = await runScriptOn(
       host,
@@ -220,6 +220,6 @@ test("… and the stack takes its first backup of the new cluster", async () => 
   assert.equal(ran.code, 0, ran.output.slice(-4000));
   assert.match(readFileSync(stackFiles.inventory, "utf8"), /master-0/);
   const { etcd } = (await stack.outputs()) as { etcd: { members: Record<string, { id: string }> } };
-  const listed = (await askEtcdctl("master-0", "member list")).output;
+  const listed = (await labEtcdctl("master-0", "member list")).output;
   for (const { id } of Object.values(etcd.members)) assert.ok(listed.includes(id), listed);
 });

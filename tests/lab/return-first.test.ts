@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
 import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
-import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
+import { assertMembers, assertNothingToDo, underClientLoad } from "./members.ts";
 import { assertBack, editedFilesOn } from "./returns.ts";
-import { TestStack, assertSucceeded, faultsMetIn, runScriptOn } from "./stack.ts";
+import { TestStack, assertSucceeded, triggeredFaultsIn, runScriptOn } from "./stack.ts";
 
 const stay = ["master-1", "master-2", "master-3"];
 const others = [...stay, "lb-0", "lb-1", "node-0"];
@@ -60,12 +60,12 @@ test("the first master is restored from its archive, and becomes the first maste
   const secrets = "grep -rlE 'LABCANARY|PRIVATE KEY|client-key-data' /etc/origin /etc/etcd /etc/sysconfig /root /home";
   assert.equal((await runScriptOn("master-0", secrets)).output, `${twoClusters}\n`);
   stack.edit(() => config);
-  await besideClients("the first master comes back", stay, async () => {
+  await underClientLoad("the first master comes back", stay, async () => {
     await stack.killedBy("MasterReturn:restore-credentials:in:kill-engine");
     let kills = 0;
     for (; ; kills += 1) {
       const ran = await stack.withFaults(["MasterReturn:1:after:kill-engine"], () => stack.up());
-      if (faultsMetIn(ran).length === 0) {
+      if (triggeredFaultsIn(ran).length === 0) {
         assertSucceeded(ran);
         break;
       }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import { assertMembers, assertNothingToDo, besideClients, upAsPlanned } from "./members.ts";
+import { assertMembers, assertNothingToDo, underClientLoad, upAsPlanned } from "./members.ts";
 import { apiProcessesOn, assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
@@ -28,7 +28,7 @@ test("a retirement that stopped after the drain is reversed", async () => {
     ),
   );
   [config, marks, files] = [readFileSync(stack.config, "utf8"), await marksOfNode(), await editedFilesOn(others)];
-  await besideClients("a retirement turns round", stay, async () => {
+  await underClientLoad("a retirement turns round", stay, async () => {
     await stack.drop("master-3").killedBy("NodeDrain:drain:after:kill-engine");
     const { plan } = await upAsPlanned(
       stack.edit(() => config),
@@ -55,7 +55,7 @@ test("a retired master returns despite a kill within each kind of step, and no o
     /masters 3 → 4 · etcd 3 of 3 healthy → 4: one may fail, as before\n.*undone by deleting the line/,
   );
   assert.doesNotMatch(output, /differs from/);
-  await besideClients("it comes back", stay, async () => {
+  await underClientLoad("it comes back", stay, async () => {
     const kinds = ["edit", "set-aside-data", "start-node-service", "join-member", "enable-manifest", "restore-node"];
     for (const kind of [...kinds, "restart-flannel", "balance"])
       await stack.killedBy(`MasterReturn:${kind}:in:kill-engine`);

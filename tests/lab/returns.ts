@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { stackFiles } from "../../lab/stack.ts";
-import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
+import { assertMembers, assertNothingToDo, underClientLoad } from "./members.ts";
 import { declareMaster } from "./replacements.ts";
 import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
@@ -70,7 +70,7 @@ export async function bringBack(host: string, stack: TestStack): Promise<string>
   const apis = await apiProcessesOn(stay);
   declareMaster(stack, host);
   let output = "";
-  await besideClients(`${host} comes back`, stay, async () => {
+  await underClientLoad(`${host} comes back`, stay, async () => {
     const ran = await stack.upInBrief();
     ({ output } = ran);
     assertSucceeded(ran);

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { isMasterName, labHosts, qualifiedName, sshAddress, workFolder } from "../../lab/cluster.ts";
 import { removeLab, resetLab } from "../../lab/lab.ts";
-import { loadInWords, startLoad } from "../../lab/load.ts";
+import { describeLoad, startLoad } from "../../lab/load.ts";
 import type { EtcdVersion } from "../../lab/programs.ts";
 import { startServiceLoad } from "../../lab/service-load.ts";
 import { type Shape, labApiPort } from "../../lab/shapes.ts";
@@ -21,11 +21,11 @@ import { apiProcessScript } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { makeProjectFolder, npmInstall, runInFolder, tarball } from "./installed.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
-import { type PulumiRun, TestStack, askEtcdctl, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
+import { type PulumiRun, TestStack, labEtcdctl, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
 
 const stayingInShape = ["master-1", "master-2", "master-3"];
 /** The test's own queries must not be affected by the login environment. */
-const askRoot = async (host: string, script: string): Promise<string> =>
+const queryAsRoot = async (host: string, script: string): Promise<string> =>
   (await runScriptOn(host, `unset KUBECONFIG ETCDCTL_ENDPOINTS https_proxy; ${script}`)).output;
 
 const nothingToDo = /^Resources:\n +\d+ unchanged$/m;
@@ -36,7 +36,7 @@ interface Retirement {
   readonly ran: PulumiRun;
 }
 
-interface More {
+interface RetireOptions {
   readonly etcd?: EtcdVersion;
   readonly acknowledge?: readonly string[];
   /** The manual steps that an administrator performs after deleting the lines. */
@@ -47,7 +47,7 @@ interface More {
  * Asserts that the project which `init` writes for the lab's inventory can be previewed without edits. Only this
  * machine's route to the hosts is added to that inventory.
  */
-async function written(name: string, shape: readonly Shape[]): Promise<void> {
+async function assertInitPreviews(name: string, shape: readonly Shape[]): Promise<void> {
   const where = makeProjectFolder(name);
   const original = readFileSync(stackFiles.inventory, "utf8").replace(
     "[OSEv3:vars]\n",
@@ -68,10 +68,10 @@ async function written(name: string, shape: readonly Shape[]): Promise<void> {
 async function retire(
   name: string,
   shape: readonly Shape[],
-  { etcd = "3.2.32", acknowledge = [], byHand }: More = {},
+  { etcd = "3.2.32", acknowledge = [], byHand }: RetireOptions = {},
 ): Promise<Retirement> {
   await resetLab({ masters: 5, shape, etcd });
-  await written(name, shape);
+  await assertInitPreviews(name, shape);
   const stack = await TestStack.create(name, 5);
   const adopted = await stack.up();
   assertSucceeded(adopted);
@@ -96,7 +96,7 @@ async function retire(
   assertSucceeded(ran);
   assert.deepEqual(await effects.against(plan), []);
   console.log(
-    `${shape.join()} 5→3: ${ran.took.toFixed(0)} s${seen === undefined ? "" : `; clients: ${loadInWords(seen)}`}`,
+    `${shape.join()} 5→3: ${ran.took.toFixed(0)} s${seen === undefined ? "" : `; clients: ${describeLoad(seen)}`}`,
   );
   assert.deepEqual(seen?.failed ?? [], []);
   if (inside !== undefined) {
@@ -111,7 +111,7 @@ async function retire(
 
   for (const host of stayingInShape)
     assert.doesNotMatch(
-      await askRoot(
+      await queryAsRoot(
         host,
         "cat /etc/etcd/etcd.conf /etc/origin/master/master-config.yaml /etc/origin/master/master.env /etc/sysconfig/flanneld 2>/dev/null",
       ),
@@ -122,11 +122,11 @@ async function retire(
 }
 
 /** RHEL 7 packages etcd 3.3, which runs on the hosts that are not masters. */
-const packaged = "3.3.25";
+const rhelEtcdVersion = "3.3.25";
 
 /** Returns the names of etcd's members, as this host's member lists them. */
 const membersOn = async (host: string): Promise<string[]> => {
-  const { output } = await askEtcdctl(host, "member list");
+  const { output } = await labEtcdctl(host, "member list");
   return [...output.matchAll(/, started, ([\w-]+)/g)].map(([, name = ""]) => name).toSorted();
 };
 
@@ -134,7 +134,7 @@ test("retires masters with port 443, short names and a proxy all at once", onlyW
   const { adopted } = await retire("shapes", ["port-443", "short-names", "behind-a-proxy"]);
   assert.match(adopted.output, /master-4\.example\.com is the Node master-4/);
   assert.equal(
-    await askRoot("master-1", "oc get nodes -o name"),
+    await queryAsRoot("master-1", "oc get nodes -o name"),
     stayingInShape.map((name) => `node/${name}\n`).join(""),
   );
   assert.doesNotMatch(readFileSync(stackFiles.inventory, "utf8"), /ocp-m[04]/);
@@ -146,7 +146,7 @@ test(
   onlyWithAll,
   async () => {
     const expected = /the name lb-0\.example\.com.*192\.168\.55\.(?:8|22) out of it in DNS/;
-    const apis = () => Promise.all(stayingInShape.map((host) => askRoot(host, apiProcessScript)));
+    const apis = () => Promise.all(stayingInShape.map((host) => queryAsRoot(host, apiProcessScript)));
     let running: string[] = [];
     const { stack } = await retire("bare", ["no-balancer", "two-networks"], {
       byHand: async (stack) => {
@@ -165,7 +165,7 @@ test(
         assert.doesNotMatch(after.output, expected);
       },
     });
-    assert.equal(await askRoot("master-1", "oc get nodes -o name | wc -l"), "3\n");
+    assert.equal(await queryAsRoot("master-1", "oc get nodes -o name | wc -l"), "3\n");
 
     // The APIs keep using the retired members until they restart, which happens once the configuration asks for it.
     assert.deepEqual(await apis(), running);
@@ -177,17 +177,17 @@ test(
 );
 
 test("with etcd on four dedicated hosts, no member is removed", onlyWithAll, async () => {
-  const { ran } = await retire("apart", ["etcd-apart"], { etcd: packaged });
+  const { ran } = await retire("apart", ["etcd-apart"], { etcd: rhelEtcdVersion });
   assert.deepEqual(await membersOn("etcd-0"), ["etcd-0", "etcd-1", "etcd-2", "etcd-3"]);
   assert.doesNotMatch(ran.output, /remove(?:s|d)? the (?:etcd )?member/i);
 });
 
 test("with etcd on two masters and one dedicated host, the first master's member is removed", onlyWithAll, async () => {
   await retire("mixed", ["etcd-mixed"], {
-    etcd: packaged,
+    etcd: rhelEtcdVersion,
     acknowledge: ["below-three-masters", "even-members"],
   });
   assert.deepEqual(await membersOn("etcd-2"), ["etcd-2", "master-1"]);
-  assert.doesNotMatch(await askRoot("etcd-2", "cat /etc/etcd/etcd.conf"), /master-0/);
+  assert.doesNotMatch(await queryAsRoot("etcd-2", "cat /etc/etcd/etcd.conf"), /master-0/);
   await removeLab();
 });

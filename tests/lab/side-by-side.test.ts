@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { giveLeasesTo, leaseHoldersOn } from "./control-plane.ts";
-import { assertMembers, assertNothingToDo, besideClients, upAsPlanned } from "./members.ts";
+import { assertMembers, assertNothingToDo, underClientLoad, upAsPlanned } from "./members.ts";
 import { assertBack } from "./returns.ts";
 import { TestStack, assertSucceeded, makeLeader, runScriptOn } from "./stack.ts";
 
@@ -19,7 +19,7 @@ test("if the first load balancer fails while the controllers stop, restoring the
   stack = await TestStack.create("side-by-side", 4);
   assertSucceeded(await stack.up());
   const config = readFileSync(stack.config, "utf8");
-  await besideClients("a retirement fails at once, and turns round", stay, async () => {
+  await underClientLoad("a retirement fails at once, and turns round", stay, async () => {
     const ran = await stack.drop("master-3").meeting(["LoadBalancerPool:balance:in:fail"], () => stack.up());
     assert.notEqual(ran.code, 0, ran.output.slice(-4000));
     assert.doesNotMatch(ran.output, /\[(?:LoadBalancerPool lb-1\S+|NodeDrain)\] 1\//);
@@ -60,7 +60,7 @@ const killedIn = [
 
 test("if pulumi is killed in the middle of every step, no request or write is lost, and nothing is left unfinished", async () => {
   stack.drop("master-3");
-  await besideClients("a retirement is killed in every step", stay, async () => {
+  await underClientLoad("a retirement is killed in every step", stay, async () => {
     for (const step of killedIn) await stack.killedBy(`${step}:in:kill-engine`);
     assertSucceeded(await stack.up());
   });

@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "
 import { join } from "node:path";
 import { type LabHosts, everyHost, isMasterName, labHosts, workFolder } from "../../lab/cluster.ts";
 import { containerName } from "../../lab/hosts.ts";
-import { labEnvironment, sshWords } from "../../lab/lab.ts";
+import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
 import { savedOptions, stackConfig } from "../../lab/stack.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 
@@ -17,7 +17,7 @@ export interface PulumiRun {
   readonly took: number;
 }
 
-export const assertSucceeded = (ran: PulumiRun): void => assert.equal(ran.code, 0, ran.output.slice(-6000));
+export const assertSucceeded = (result: PulumiRun): void => assert.equal(result.code, 0, result.output.slice(-6000));
 
 /** Slow variants of what `npm test` covers run only in `npm run test:all`. */
 export const onlyWithAll = process.env["OPENSHIFT_MASTERS_TEST_ALL"] === undefined ? { skip: "npm run test:all" } : {};
@@ -177,19 +177,19 @@ export class TestStack {
    * must kill pulumi. Then runs `pulumi cancel`, as an administrator would.
    */
   async killedBy(...faults: readonly string[]): Promise<PulumiRun> {
-    const ran = await this.meeting(faults, () => this.up());
-    if (ran.code !== -1) throw new Error(`pulumi was not killed: ${ran.code}\n${ran.output.slice(-4000)}`);
+    const result = await this.meeting(faults, () => this.up());
+    if (result.code !== -1) throw new Error(`pulumi was not killed: ${result.code}\n${result.output.slice(-4000)}`);
     await this.cancel();
-    return ran;
+    return result;
   }
 
   /** Runs pulumi with injected faults, and asserts that each of them triggered. */
   async meeting(faults: readonly string[], run: () => Promise<PulumiRun>): Promise<PulumiRun> {
-    const ran = await this.withFaults(faults, run);
-    const met = faultsMetIn(ran).length;
+    const result = await this.withFaults(faults, run);
+    const met = triggeredFaultsIn(result).length;
     if (met !== faults.length)
-      throw new Error(`${met} faults of ${faults.join(", ")} were met:\n${ran.output.slice(-4000)}`);
-    return ran;
+      throw new Error(`${met} faults of ${faults.join(", ")} were met:\n${result.output.slice(-4000)}`);
+    return result;
   }
 
   /** Runs pulumi with injected faults, whether or not they trigger. */
@@ -218,14 +218,14 @@ export class TestStack {
   /** Kills `up` as soon as it prints `mark`, then runs `pulumi cancel`. Throws if `mark` is never printed. */
   async killedAt(mark: string | RegExp): Promise<PulumiRun> {
     const kills: number[] = [];
-    const ran = await this.watchedUp((output, child) => {
+    const result = await this.watchedUp((output, child) => {
       if (kills.length > 0 || !(typeof mark === "string" ? output.includes(mark) : mark.test(output))) return;
       kills.push(Date.now());
       child.kill("SIGKILL");
     });
-    if (kills.length === 0) throw new Error(`never saw ${String(mark)}:\n${ran.output.slice(-4000)}`);
+    if (kills.length === 0) throw new Error(`never saw ${String(mark)}:\n${result.output.slice(-4000)}`);
     await this.cancel();
-    return ran;
+    return result;
   }
 }
 
@@ -239,15 +239,15 @@ export const faultPattern = new RegExp(
  * Lists the triggered faults, such as `kill-engine before EtcdMembership 1 (remove-member)`. A failed run prints each
  * twice, so duplicates are removed.
  */
-export const faultsMetIn = (ran: PulumiRun): string[] => [
-  ...new Set([...ran.output.matchAll(faultPattern)].map((match) => match[1] ?? "")),
+export const triggeredFaultsIn = (result: PulumiRun): string[] => [
+  ...new Set([...result.output.matchAll(faultPattern)].map((match) => match[1] ?? "")),
 ];
 
 /** Runs a script on a lab host as root. It uses OpenSSH, so that the check is independent of the program. */
 export function runScriptOn(host: string, script: string): Promise<PulumiRun> {
   const started = Date.now();
   return new Promise((resolve) => {
-    const child = spawn("ssh", sshWords(host, [script]), { stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn("ssh", labSshArgs(host, [script]), { stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
     child.stdout.setEncoding("utf8").on("data", (part: string) => (output += part));
     child.stderr.setEncoding("utf8").on("data", (part: string) => (output += part));
@@ -269,17 +269,21 @@ export async function fingerprintOf(host: string): Promise<string[]> {
 }
 
 /** Polls until the check passes. After `seconds`, throws with the last observation. */
-export async function eventually(what: string, seconds: number, ask: () => Promise<string | undefined>): Promise<void> {
+export async function eventually(
+  what: string,
+  seconds: number,
+  check: () => Promise<string | undefined>,
+): Promise<void> {
   const end = Date.now() + seconds * 1000;
   for (;;) {
-    const seen = await ask();
+    const seen = await check();
     if (seen === undefined) return;
     if (Date.now() > end) throw new Error(`${what}: not so after ${seconds} s: ${seen}`);
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }
 }
 
-export const askEtcdctl = (host: string, words: string): Promise<PulumiRun> =>
+export const labEtcdctl = (host: string, words: string): Promise<PulumiRun> =>
   runScriptOn(
     host,
     `ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://${everyHost[host] ?? ""}:2379 ${words}`,
@@ -287,7 +291,7 @@ export const askEtcdctl = (host: string, words: string): Promise<PulumiRun> =>
 
 /** Returns the sorted ids of all members, as this host's member lists them. */
 export const memberIdsOn = async (host: string): Promise<string[]> =>
-  (await askEtcdctl(host, "member list")).output
+  (await labEtcdctl(host, "member list")).output
     .trim()
     .split("\n")
     .map((line) => line.split(",")[0] ?? "")
@@ -295,7 +299,7 @@ export const memberIdsOn = async (host: string): Promise<string[]> =>
 
 /** Maps each lab host that has a member to the member's id, as this host's member lists them. */
 export async function memberIdsByHost(host: string): Promise<Map<string, string>> {
-  const listed = (await askEtcdctl(host, "member list")).output.split("\n");
+  const listed = (await labEtcdctl(host, "member list")).output.split("\n");
   return new Map(
     Object.entries(everyHost).flatMap(([name, address]) => {
       const line = listed.find((entry) => entry.includes(`//${address}:2380`));
@@ -311,7 +315,7 @@ export async function restartEtcd(name: string): Promise<void> {
   await eventually(`etcd of ${name} is back`, 120, async () => {
     const [{ output: pid }, { output }] = [
       await runScriptOn(name, "pidof etcd"),
-      await askEtcdctl(name, "endpoint health 2>&1"),
+      await labEtcdctl(name, "endpoint health 2>&1"),
     ];
     return pid !== "" && pid !== old && output.includes("is healthy") ? undefined : output;
   });
@@ -320,7 +324,7 @@ export async function restartEtcd(name: string): Promise<void> {
 /** Returns the host whose member leads etcd, and the ids of all members. */
 async function etcdLeadership(through: string): Promise<{ leader: string | undefined; members: Map<string, string> }> {
   const members = await memberIdsByHost(through);
-  const { output } = await askEtcdctl(through, "endpoint status -w json");
+  const { output } = await labEtcdctl(through, "endpoint status -w json");
   const id = BigInt(/"leader":(\d+)/.exec(output)?.[1] ?? "0").toString(16);
   return { leader: [...members].find(([, member]) => member === id)?.[0], members };
 }
@@ -334,7 +338,7 @@ export async function makeLeader(...wanted: readonly [string, ...string[]]): Pro
     const { leader, members } = await etcdLeadership(wanted[0]);
     if (leader === undefined) return "nobody leads";
     if (wanted.includes(leader)) return undefined;
-    if ((await askEtcdctl(leader, `move-leader ${members.get(wanted[0]) ?? ""}`)).code !== 0) await restartEtcd(leader);
+    if ((await labEtcdctl(leader, `move-leader ${members.get(wanted[0]) ?? ""}`)).code !== 0) await restartEtcd(leader);
     return `${leader} led until now`;
   });
 }

@@ -16,7 +16,7 @@ import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { secondOperatorTests } from "./second-operator.ts";
 import {
   TestStack,
-  askEtcdctl,
+  labEtcdctl,
   assertSucceeded,
   fingerprintOf,
   makeLeader,
@@ -33,8 +33,8 @@ let ids: string[];
 
 /** Returns a new stack that has no state and declares three masters. */
 async function withoutState(): Promise<TestStack> {
-  const anew = await TestStack.create("lost");
-  return anew.drop("master-3");
+  const newStack = await TestStack.create("lost");
+  return newStack.drop("master-3");
 }
 const pools = async (balancer: string): Promise<string> =>
   (await runScriptOn(balancer, "grep -E '^ *server +master' /etc/haproxy/haproxy.cfg")).output;
@@ -142,7 +142,7 @@ describe("a lost or outdated state", () => {
       );
       assert.doesNotMatch(output, /master-3|192\.168\.55\.21[^0-9]/, host);
       assert.deepEqual(await etcdOfApi(host), urls, host);
-      assert.match((await askEtcdctl(host, "endpoint health")).output, /is healthy/);
+      assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
     }
     for (const balancer of ["lb-0", "lb-1"]) assert.doesNotMatch(await pools(balancer), /master3|disabled/);
     const left = await memberIdsOn("master-0");

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
 import { assertMembers, assertNothingToDo } from "./members.ts";
-import { assertSavedWithoutVolume, furnish, masterFilesOn, readyMachineFor } from "./replacements.ts";
+import { assertSavedWithoutVolume, addSpecialFiles, masterFilesOn, readyMachineFor } from "./replacements.ts";
 import { assertBack } from "./returns.ts";
 import { TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
@@ -12,7 +12,7 @@ const allMasters = ["master-0", "master-1", "master-2", "master-3"];
 
 test("a master with a mounted volume is backed up, retired, and restored from that backup", async () => {
   await resetLab({ masters: 4 });
-  await furnish("master-3");
+  await addSpecialFiles("master-3");
   const stack = await TestStack.create("volumes", 4);
   assertSucceeded(await stack.up());
   const [config, files] = [readFileSync(stack.config, "utf8"), await masterFilesOn("master-3")];

@@ -35,7 +35,7 @@ export async function startSshd(options: readonly string[] = [], shared?: Sshd, 
   mkdirSync("/run/sshd", { recursive: true });
   const folder = mkdtempSync(join(tmpdir(), "sshd-"));
   const at = (name: string) => join(folder, name);
-  cpSync(madeKeys(shared ? "other" : "first"), folder, { recursive: true });
+  cpSync(cachedKeys(shared ? "other" : "first"), folder, { recursive: true });
   mkdirSync(at("rc-less"));
   const clientKey = shared?.clientKey ?? at("client");
   const { port, child } = await listening((port) => {
@@ -89,7 +89,7 @@ export function keygen(path: string, type: string, passphrase = ""): void {
 }
 
 /** Returns a cached folder of client and host keys. Reusing them is safe, as only the tests' sshds accept them. */
-function madeKeys(set: "first" | "other"): string {
+function cachedKeys(set: "first" | "other"): string {
   const all = join(cacheFolder(), "test-keys");
   const folder = join(all, set);
   if (existsSync(folder)) return folder;
@@ -138,7 +138,7 @@ async function listening(start: (port: number) => ChildProcess): Promise<{ port:
   for (;;) {
     const port = await freePort();
     const child = start(port);
-    const flaw = await new Promise<string | undefined>((resolve) => {
+    const problem = await new Promise<string | undefined>((resolve) => {
       let log = "";
       child.once("close", () => resolve(log));
       child.stderr?.on("data", (chunk: Buffer) => {
@@ -146,8 +146,8 @@ async function listening(start: (port: number) => ChildProcess): Promise<{ port:
         if (log.includes("Server listening")) resolve(undefined);
       });
     });
-    if (flaw === undefined) return { port, child };
-    if (!flaw.includes("Address already in use")) throw new Error(`sshd did not start: ${flaw}`);
+    if (problem === undefined) return { port, child };
+    if (!problem.includes("Address already in use")) throw new Error(`sshd did not start: ${problem}`);
   }
 }
 

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 
 /** The maximum time to wait for a condition, in milliseconds. */
-const patience = 300_000;
+const timeoutMs = 300_000;
 
 /** Resolves once the condition is true. @throws if it is still false after five minutes */
-export async function waitUntil(isSo: () => unknown): Promise<void> {
+export async function waitUntil(condition: () => unknown): Promise<void> {
   const begun = performance.now();
-  while (!(await isSo())) {
-    if (performance.now() - begun > patience) throw new Error(`waited five minutes in vain for ${String(isSo)}`);
+  while (!(await condition())) {
+    if (performance.now() - begun > timeoutMs) throw new Error(`waited five minutes in vain for ${String(condition)}`);
     await sleep(10);
   }
 }

@@ -33,14 +33,14 @@ import {
   probedAt,
   removalPlanOf,
   startedAt,
-  swap,
+  replaceOrThrow,
   unreachable,
   withBalancer,
   withCluster,
   withEtcd,
   withFile,
   withMaster,
-  withMasterConfig,
+  withHaproxyConfig,
   worldAfter,
 } from "../support/world.ts";
 import { briefSteps, changedText, onlyStep, worldAfterSteps } from "./plan-helpers.ts";
@@ -119,7 +119,7 @@ describe("when no host leaves", () => {
   it("no resource repairs files that were broken manually", () => {
     const { world, change } = removalPlanOf(4, []);
     const mess = withFile(
-      withMasterConfig(world, lb0, (text) => swap(text, "master3 192.168.55.21", "x 10.9.9.9")),
+      withHaproxyConfig(world, lb0, (text) => replaceOrThrow(text, "master3 192.168.55.21", "x 10.9.9.9")),
       master(1),
       "etcdConf",
       () => "",
@@ -229,13 +229,13 @@ describe("when the leaving host is gone and that is acknowledged", () => {
 
   for (const [name, plan] of plans)
     it(`${name} skips the steps on that host and keeps all others`, () => {
-      const [here, ever] = [plan(world, change), plan(whole, removalPlanOf(4, [3]).change)];
+      const [here, usual] = [plan(world, change), plan(whole, removalPlanOf(4, [3]).change)];
       assert.deepEqual(
         briefSteps(here).filter((step) => step.endsWith(master(3))),
         [],
       );
       const isOnLeaving = (step: Step) => step.host === master(3) || step.do === "drain";
-      assert.deepEqual(briefSteps(here), briefSteps(ever.filter((step) => !isOnLeaving(step))));
+      assert.deepEqual(briefSteps(here), briefSteps(usual.filter((step) => !isOnLeaving(step))));
     });
   it("a host that does answer is still backed up and drained", () => {
     assert.ok(briefSteps(planBackups(whole, change)).includes(`backup ${master(3)}`));
@@ -249,7 +249,7 @@ describe("a file that cannot be edited is refused with its host and path", () =>
     [
       "haproxy",
       planBalancer(lb0),
-      withMasterConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
+      withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
       /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line 23 \(backend atomic-openshift-api\) .*would have no server/,
     ],
     [
@@ -290,13 +290,13 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: connection refused"] });
   const [lost0, lost1, lost3] = [0, 1, 3].map((n) => unreachable(world, master(n))) as [World, World, World];
   const handshake = "Timed out while waiting for handshake";
-  const off = (n: number) => `${master(n)} could not be asked: ${master(n)}: ${handshake}`;
+  const unreachableMessage = (n: number) => `${master(n)} could not be asked: ${master(n)}: ${handshake}`;
   const noCluster = "the cluster could not be asked: connection refused";
   const noNodes = "the cluster could not be asked: nodes: connection refused";
   const noMember = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
-  const nobody = (state: World): World => ({ ...state, hosts: {} });
+  const withoutHosts = (state: World): World => ({ ...state, hosts: {} });
   const cases: [what: string, plan: Planner, world: World, message: string][] = [
-    ["a remaining master, for the snapshot", planSnapshot, lost0, off(0)],
+    ["a remaining master, for the snapshot", planSnapshot, lost0, unreachableMessage(0)],
     [
       "every remaining master's etcd, for the snapshot",
       planSnapshot,
@@ -323,8 +323,8 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
     ["the list of nodes, for the drain", planDrain, unknown, noNodes],
-    ["the leaving master, for its controllers", planControllers, lost3, off(3)],
-    ["the leaving master, for its pods", planStaticPods, lost3, off(3)],
+    ["the leaving master, for its controllers", planControllers, lost3, unreachableMessage(3)],
+    ["the leaving master, for its pods", planStaticPods, lost3, unreachableMessage(3)],
     ["the leaving master and the cluster, for its pods", planStaticPods, { ...lost3, cluster: refused }, noCluster],
     [
       "every remaining master's etcd",
@@ -332,20 +332,20 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       withEtcd(world, { healthy: false }),
       "no healthy etcd member that stays could be asked",
     ],
-    ["every remaining master", planMembership, nobody(world), "no healthy etcd member that stays could be asked"],
-    ["the leaving master, for its etcd pod", planMembership, lost3, off(3)],
-    ["a remaining master, for its etcd.conf", planMembership, unreachable(noMember, master(1)), off(1)],
-    ["a remaining master, for its master-config", planMasterConfig, lost1, off(1)],
+    ["every remaining master", planMembership, withoutHosts(world), "no healthy etcd member that stays could be asked"],
+    ["the leaving master, for its etcd pod", planMembership, lost3, unreachableMessage(3)],
+    ["a remaining master, for its etcd.conf", planMembership, unreachable(noMember, master(1)), unreachableMessage(1)],
+    ["a remaining master, for its master-config", planMasterConfig, lost1, unreachableMessage(1)],
     [
       "a remaining master that was not queried",
       planMasterConfig,
-      nobody(world),
+      withoutHosts(world),
       `${master(1)} could not be asked: it was not looked at`,
     ],
-    ["a remaining master, for its flannel", planFlannel, lost1, off(1)],
+    ["a remaining master, for its flannel", planFlannel, lost1, unreachableMessage(1)],
     ["the cluster, for the endpoints", planEndpoints, silent, noCluster],
     ["the list of nodes, for the endpoints", planEndpoints, unknown, noNodes],
-    ["the leaving master, for its node service", planNodeRemoval, lost3, off(3)],
+    ["the leaving master, for its node service", planNodeRemoval, lost3, unreachableMessage(3)],
     ["the cluster, for the Node", planNodeRemoval, silent, noCluster],
     ["the list of nodes, for the Node", planNodeRemoval, unknown, noNodes],
     [

@@ -6,11 +6,11 @@ import { suite, test } from "node:test";
 import { type MasterMentions, comparisonTable, mastersByPlace } from "../../scripts/demo/comparison.ts";
 import { PlanProgress } from "../../scripts/demo/passing.ts";
 import {
-  resourcesDueIn,
-  interruptionIn,
-  diagnosticsIn,
-  planPageIn,
-  resourceRowIn,
+  countPendingResources,
+  parseInterruption,
+  extractDiagnostics,
+  extractPlanPage,
+  parseResourceRow,
 } from "../../scripts/demo/pulumi-output.ts";
 
 const captured = (name: string): string =>
@@ -18,7 +18,7 @@ const captured = (name: string): string =>
 
 suite("extracting the program's messages", () => {
   test("keeps the whole plan of a preview, and drops pulumi's own output", () => {
-    const lines = planPageIn(captured("preview-diff")).split("\n");
+    const lines = extractPlanPage(captured("preview-diff")).split("\n");
     assert.equal(lines[0], "    Retire master-3.example.com (192.168.55.21)");
     assert.equal(lines[7], "      3 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s");
     assert.equal(lines.at(-1), "        plan 6f60-61a9-fe98");
@@ -28,7 +28,7 @@ suite("extracting the program's messages", () => {
 
   test("keeps the summary of an adopted cluster", () => {
     assert.equal(
-      diagnosticsIn(captured("adopt")),
+      extractDiagnostics(captured("adopt")),
       `    4 masters adopted: 9 steps in 10 s
       4 of 4 masters ready, etcd 4 of 4 healthy, 4 of 4 nodes ready
         backups       /srv/master/.lab/backups`,
@@ -36,14 +36,14 @@ suite("extracting the program's messages", () => {
   });
 
   test("keeps every reason of a refusal, and the line to paste", () => {
-    const page = diagnosticsIn(captured("refused"));
+    const page = extractDiagnostics(captured("refused"));
     assert.match(page, /^ {4}error: .* refused, nothing was touched: 2 reasons, to be mended in this order\n/);
     assert.ok(page.endsWith("\n      openshift-masters:acknowledge: [below-three-masters, even-members]"));
   });
 
   test("keeps the failed step, the cluster's state and the next action after a failure", () => {
     assert.equal(
-      diagnosticsIn(captured("up-failed")),
+      extractDiagnostics(captured("up-failed")),
       `    fault: fail before StaticPods 2 (disable-manifest)
 
     error: 1 error occurred:
@@ -55,33 +55,33 @@ suite("extracting the program's messages", () => {
   });
 
   test("returns nothing if pulumi itself could not start", () => {
-    assert.equal(diagnosticsIn("error: no stack named 'lab' found\n"), "");
+    assert.equal(extractDiagnostics("error: no stack named 'lab' found\n"), "");
   });
 });
 
 suite("the progress display", () => {
   /** Returns the content of the screen after each write. */
-  function shown(run: string): string[] {
+  function screensOf(run: string): string[] {
     const after = [""];
     const write = (text: string) => after.push((after.at(-1) ?? "") + text);
-    const passing = new PlanProgress(
-      planPageIn(captured("preview-diff")),
-      resourcesDueIn(captured("preview-diff")),
+    const progress = new PlanProgress(
+      extractPlanPage(captured("preview-diff")),
+      countPendingResources(captured("preview-diff")),
       write,
     );
     for (const line of captured(run).split("\n")) {
-      const row = resourceRowIn(line);
-      if (row !== undefined) passing.take(row);
-      const interruption = interruptionIn(line);
-      if (interruption !== undefined) passing.say(interruption);
+      const row = parseResourceRow(line);
+      if (row !== undefined) progress.take(row);
+      const interruption = parseInterruption(line);
+      if (interruption !== undefined) progress.say(interruption);
     }
-    passing.stop();
+    progress.stop();
     return after;
   }
 
   test("shows each part with its number and text from the plan, and its duration", () => {
     assert.equal(
-      shown("up").at(-1),
+      screensOf("up").at(-1),
       `      1 back up       4 masters, there and in /srv/master/.lab/backups      6 s
       2 snapshot      etcd, from master-0; /etc/etcd of each member         8 s
       3 balancers     lb-0, lb-1: master-3 out of the pools, reload         6 s
@@ -99,19 +99,19 @@ suite("the progress display", () => {
   });
 
   test("shows a part as soon as it starts, and never changes what was printed", () => {
-    const after = shown("up");
+    const after = screensOf("up");
     assert.match(after[1] ?? "", /^ {6}1 back up {7}4 masters, there and in \S+$/);
     assert.ok(after.every((text, at) => text.startsWith(after[at - 1] ?? "")));
   });
 
   test("marks the part that failed, and shows no later part", () => {
-    const lines = (shown("up-failed").at(-1) ?? "").trimEnd().split("\n");
+    const lines = (screensOf("up-failed").at(-1) ?? "").trimEnd().split("\n");
     assert.equal(lines.at(-1), "      5 switch off    master-3: controllers, then API                  not done");
     assert.equal(lines.length, 5);
   });
 
   test("reports an interruption immediately", () => {
-    const lines = (shown("up-interrupted").at(-1) ?? "").split("\n").slice(3);
+    const lines = (screensOf("up-interrupted").at(-1) ?? "").split("\n").slice(3);
     assert.deepEqual(lines, [
       "      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc        …",
       "    interrupted. First the step in hand ends: master-0.example.com: make master-3.example.com unschedulable. No other is begun; `pulumi up` goes on from there.",

@@ -1,11 +1,11 @@
 /** Tests the fault injection grid without a lab: scheduling faults, parsing runs, and counting and recording results. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { faultKinds, faultsFrom, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
-import { FaultSchedule, faultPointIn, stepFaults, struckSteps } from "../grid/blows.ts";
+import { faultKinds, parseFaults, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
+import { FaultSchedule, parseFaultPoint, stepFaults, faultedSteps } from "../grid/blows.ts";
 import { duplicatesBetween } from "../grid/effects.ts";
 import { type FaultRecord, faultSummary, readFaultRecord, writeFaultRecord } from "../grid/fault-record.ts";
-import { type WatchedRun, metFaultsIn } from "../grid/observed.ts";
+import { type WatchedRun, parseTriggeredFaults } from "../grid/observed.ts";
 
 describe("the fault schedule", () => {
   it("injects every kind in each of its phases once per step, starting with faults that leave the step undone", () => {
@@ -14,8 +14,8 @@ describe("the fault schedule", () => {
     const schedule = new FaultSchedule();
     for (let n = 0; n < stepFaults.length; n += 1) {
       const next = schedule.next();
-      assert.equal(faultsFrom(next.join()).length, struckSteps.length);
-      for (const fault of faultsFrom(next.join())) schedule.met({ ...fault, step: `${fault.resource}:${fault.step}` });
+      assert.equal(parseFaults(next.join()).length, faultedSteps.length);
+      for (const fault of parseFaults(next.join())) schedule.met({ ...fault, step: `${fault.resource}:${fault.step}` });
     }
     assert.deepEqual([schedule.next(), schedule.unmet()], [[], []]);
     const order = stepFaults.map(({ phase, kind }) => `${phase} ${kind}`);
@@ -25,7 +25,7 @@ describe("the fault schedule", () => {
   it("injects every kind at a step before it repeats any", () => {
     const schedule = new FaultSchedule();
     const met = faultKinds.map(() => {
-      const [first = assert.fail()] = faultsFrom(schedule.next().join());
+      const [first = assert.fail()] = parseFaults(schedule.next().join());
       schedule.met({ ...first, step: `${first.resource}:${first.step}` });
       return first.kind;
     });
@@ -33,7 +33,7 @@ describe("the fault schedule", () => {
   });
   it("reports the faults that were not injected", () => {
     const schedule = new FaultSchedule();
-    for (const blow of stepFaults.slice(1)) schedule.met({ ...blow, step: "NodeDrain:drain" });
+    for (const stepFault of stepFaults.slice(1)) schedule.met({ ...stepFault, step: "NodeDrain:drain" });
     const [first] = stepFaults;
     assert.deepEqual(
       schedule.unmet().find(([step]) => step === "NodeDrain:drain"),
@@ -41,7 +41,7 @@ describe("the fault schedule", () => {
     );
   });
   it("parses a fault in the format in which it is printed", () =>
-    assert.deepEqual(faultPointIn("kill-engine before EtcdMembership 1 (remove-member)"), {
+    assert.deepEqual(parseFaultPoint("kill-engine before EtcdMembership 1 (remove-member)"), {
       kind: "kill-engine",
       phase: "before",
       step: "EtcdMembership:remove-member",
@@ -58,7 +58,7 @@ function run(code: number, lines: readonly string[], diagnostics = ""): WatchedR
 
 describe("parsing the faults of a run", () => {
   it("handles a run that survived a lost response, and stopped at a failure", () => {
-    const met = metFaultsIn(
+    const met = parseTriggeredFaults(
       run(
         1,
         [
@@ -102,19 +102,19 @@ describe("parsing the faults of a run", () => {
     const reason =
       "  x:\n    error: 1 error occurred:\n    \t* the lock on the masters was lost, nothing more is done: x\n";
     assert.deepEqual(
-      metFaultsIn(run(1, lines, reason)).map(({ seen, inRun }) => [seen, inRun]),
+      parseTriggeredFaults(run(1, lines, reason)).map(({ seen, inRun }) => [seen, inRun]),
       [["the lock on the masters was lost, nothing more is done: x", undefined]],
     );
   });
   it("handles a killed pulumi, a killed provider, and a run that did not stop", () => {
     const lines = ["[NodeDrain] 1/2 m: t …", "fault: kill-engine before NodeDrain 1 (cordon)"];
-    const [killed] = metFaultsIn(run(-1, lines));
+    const [killed] = parseTriggeredFaults(run(-1, lines));
     assert.deepEqual([killed?.seen, killed?.inRun], ["pulumi was killed", undefined]);
     const eof = "  x:\n    error: error reading from server: EOF\n";
-    assert.equal(metFaultsIn(run(1, lines, eof))[0]?.seen, "error reading from server: EOF");
-    const [over] = metFaultsIn(run(0, [...lines, "[NodeDrain] 1/2 done in 0.3 s"]));
+    assert.equal(parseTriggeredFaults(run(1, lines, eof))[0]?.seen, "error reading from server: EOF");
+    const [over] = parseTriggeredFaults(run(0, [...lines, "[NodeDrain] 1/2 done in 0.3 s"]));
     assert.deepEqual([over?.seen, over?.inRun], ["nothing: the step went on", 1]);
-    assert.deepEqual(metFaultsIn(run(0, ["[NodeDrain] 1/2 m: t …"])), []);
+    assert.deepEqual(parseTriggeredFaults(run(0, ["[NodeDrain] 1/2 m: t …"])), []);
   });
 });
 
@@ -137,8 +137,8 @@ describe("duplicate effects", () => {
       ],
     ));
   it("exclude controller restarts after a lost lease, but only on that host", () => {
-    const now = { ids: ["a", "b"], starts: { "m api": 3, "m controllers": 4, "m etcd": 1 } };
-    assert.deepEqual(duplicatesBetween(before, now, { m: 1, n: 7 }), [
+    const current = { ids: ["a", "b"], starts: { "m api": 3, "m controllers": 4, "m etcd": 1 } };
+    assert.deepEqual(duplicatesBetween(before, current, { m: 1, n: 7 }), [
       "m api was started once more than needed",
       "m controllers was started once more than needed",
     ]);

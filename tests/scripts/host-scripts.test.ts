@@ -5,13 +5,15 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { hostScripts } from "../../scripts/host-scripts.ts";
 
-const house = join(import.meta.dirname, "../../providers");
+const providersFolder = join(import.meta.dirname, "../../providers");
 
 test("every function that generates a script or a probe is in the list", () => {
-  const files = readdirSync(house, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
+  const files = readdirSync(providersFolder, { recursive: true, encoding: "utf8" }).filter((file) =>
+    file.endsWith(".ts"),
+  );
   const composed = files.flatMap((file) => {
     const exported = /^export (?:const|function) (\w+(?:Script|Probe))\b/gm;
-    return [...readFileSync(join(house, file), "utf8").matchAll(exported)].map(([, name = ""]) => name);
+    return [...readFileSync(join(providersFolder, file), "utf8").matchAll(exported)].map(([, name = ""]) => name);
   });
   assert.ok(composed.length > 30, "the functions are not found");
   const listed = Object.keys(hostScripts());

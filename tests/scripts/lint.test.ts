@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const eslint = new ESLint({ cwd: root, overrideConfig: tseslint.configs.disableTypeChecked });
 
 /** Lints a text as if it were the content of an existing file, and returns each finding as `rule: message`. */
-async function complaints(file: string, text: string): Promise<string[]> {
+async function lintFindings(file: string, text: string): Promise<string[]> {
   assert.ok(existsSync(join(root, file)), `there is no ${file}`);
   const results = await eslint.lintText(text, { filePath: join(root, file) });
   return results.flatMap(({ messages }) => messages.map(({ ruleId, message }) => `${ruleId ?? "fatal"}: ${message}`));
@@ -62,12 +62,12 @@ const impure: [string, RegExp][] = [
 suite("lint forbids side effects in files whose names do not allow them", () => {
   for (const [text, name] of pure)
     test(`allowed: ${name}`, async () =>
-      assert.deepEqual(await complaints("providers/resources/node-drain/plan.ts", text), []));
-  for (const [text, complaint] of impure)
+      assert.deepEqual(await lintFindings("providers/resources/node-drain/plan.ts", text), []));
+  for (const [text, expected] of impure)
     test(`refused: ${text.split("\n")[0] ?? ""}`, async () => {
-      const found = await complaints("providers/resources/node-drain/plan.ts", text);
+      const found = await lintFindings("providers/resources/node-drain/plan.ts", text);
       assert.ok(
-        found.some((message) => /^no-restricted-/.test(message) && complaint.test(message)),
+        found.some((message) => /^no-restricted-/.test(message) && expected.test(message)),
         found.join("\n") || "nothing was found",
       );
     });
@@ -80,16 +80,16 @@ suite("lint forbids side effects in files whose names do not allow them", () => 
     "providers/formats/settings.ts",
   ])
     test(`${file} must not read the clock`, async () =>
-      assert.match((await complaints(file, clock)).join("\n"), /syntax: .*no clock/));
+      assert.match((await lintFindings(file, clock)).join("\n"), /syntax: .*no clock/));
   for (const file of [
     "providers/resources/node-drain/apply.ts",
     "providers/actions/collect-cluster.ts",
     "providers/remote/lock/take-lock.ts",
   ])
-    test(`${file} may read the clock`, async () => assert.deepEqual(await complaints(file, clock), []));
+    test(`${file} may read the clock`, async () => assert.deepEqual(await lintFindings(file, clock), []));
   test("a pure file in remote/ must not import its neighbours", async () => {
     const text = `import { a } from "./take-lock.ts";\nexport const b: unknown = a;\n`;
-    assert.match((await complaints("providers/remote/lock/owner.ts", text)).join("\n"), /imports: .*beside it/);
+    assert.match((await lintFindings("providers/remote/lock/owner.ts", text)).join("\n"), /imports: .*beside it/);
   });
 });
 
@@ -107,8 +107,8 @@ suite("layers", () => {
     ["providers/engine/lifecycle/session.ts", "../../runtime.ts", /engine\/ must not import from runtime/],
     ["providers/formats/settings.ts", "../cluster/paths.ts", /formats\/ must not import from cluster/],
   ];
-  for (const [file, module, complaint] of imports)
-    test(`${file} ${complaint ? "must not" : "may"} import ${module}`, async () => {
+  for (const [file, module, expected] of imports)
+    test(`${file} ${expected ? "must not" : "may"} import ${module}`, async () => {
       const from = JSON.stringify(module);
       const forms = [
         `import { a } from ${from};`,
@@ -117,9 +117,9 @@ suite("layers", () => {
         `export type B = import(${from}).A;`,
         `export const b = import(${from});`,
       ];
-      const found = (await complaints(file, forms.join("\n"))).filter((text) => text.startsWith("local/layers"));
-      assert.equal(found.length, complaint ? forms.length : 0, found.join("\n"));
-      for (const text of found) assert.match(text, complaint ?? /^$/);
+      const found = (await lintFindings(file, forms.join("\n"))).filter((text) => text.startsWith("local/layers"));
+      assert.equal(found.length, expected ? forms.length : 0, found.join("\n"));
+      for (const text of found) assert.match(text, expected ?? /^$/);
     });
 });
 
@@ -127,8 +127,8 @@ test("only providers/remote/ssh/ may import the SSH library", async () => {
   const text = `import { Client } from "ssh2";\nexport const a = new Client();\n`;
   const rule = /^no-restricted-imports: .*only providers\/remote\/ssh\/ speaks SSH/;
   for (const file of ["tools/say.ts", "providers/remote/lock/take-lock.ts", "providers/resources/node-drain/apply.ts"])
-    assert.ok((await complaints(file, text)).some((message) => rule.test(message)));
-  assert.deepEqual(await complaints("providers/remote/ssh/connect.ts", text), []);
+    assert.ok((await lintFindings(file, text)).some((message) => rule.test(message)));
+  assert.deepEqual(await lintFindings("providers/remote/ssh/connect.ts", text), []);
 });
 
 test("code that works on hosts must not import the Pulumi SDK", async () => {
@@ -138,15 +138,15 @@ test("code that works on hosts must not import the Pulumi SDK", async () => {
     "providers/resources/chain.ts",
     "providers/resources/node-drain/resource.ts",
   ])
-    assert.match((await complaints(file, text)).join("\n"), /no-restricted-imports: .*speak to the engine/);
+    assert.match((await lintFindings(file, text)).join("\n"), /no-restricted-imports: .*speak to the engine/);
   for (const file of ["providers/engine-providers.ts", "components/control-plane.ts"])
-    assert.deepEqual(await complaints(file, text), []);
+    assert.deepEqual(await lintFindings(file, text), []);
 });
 
 test("only one file may use private parts of a library", async () => {
   const text = `export const a = (client: { _sock: number }): number => client._sock;\n`;
-  assert.match((await complaints("providers/remote/ssh/connection.ts", text)).join("\n"), /no-underscore-dangle/);
-  assert.deepEqual(await complaints("providers/remote/library-internals.ts", text), []);
+  assert.match((await lintFindings("providers/remote/ssh/connection.ts", text)).join("\n"), /no-underscore-dangle/);
+  assert.deepEqual(await lintFindings("providers/remote/library-internals.ts", text), []);
 });
 
 test("typed rules are enabled for every TypeScript file", async () => {

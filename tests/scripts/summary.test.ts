@@ -21,7 +21,7 @@ for (const host of ["master-1.example.com", "master-0.example.com"]) {
 }
 file("backups/transcript.jsonl", "x".repeat(3000));
 
-const left: DemoResult = {
+const demoResult: DemoResult = {
   before: {
     members: "29f84db73e0511d0, started, master-3\n",
     servers: { "lb-0": "    server master3 192.168.55.21:8443 check\n", "lb-1": "" },
@@ -40,7 +40,7 @@ const left: DemoResult = {
 };
 
 test("lists everything that the run created, including files outside the hosts' folders", () => {
-  const message = demoSummary(left);
+  const message = demoSummary(demoResult);
   assert.match(
     message,
     /\n== backups, off the hosts, in \S+\nmaster-0\.example\.com: 2 files\nmaster-1\.example\.com: 2 files\ntranscript\.jsonl: 3 KiB\n/,
@@ -53,7 +53,7 @@ test("lists everything that the run created, including files outside the hosts' 
 });
 
 test("omits files that do not exist", () => {
-  const message = demoSummary({ ...left, archive: join(folder, "none"), state: join(folder, "none") });
+  const message = demoSummary({ ...demoResult, archive: join(folder, "none"), state: join(folder, "none") });
   assert.match(message, /== servers of lb-1 before\nnone\n/);
   assert.match(message, /== backups, off the hosts, in \S+\nnone\n\n== what it took\n/);
   assert.doesNotMatch(message, /state:/);

@@ -19,7 +19,7 @@ import {
   quickUp,
   refusalOfUp,
   startedOn,
-  textsOfSite,
+  filesOfSite,
 } from "./support.ts";
 
 const fourth = site.master(3);
@@ -38,7 +38,7 @@ async function retireFourth(): Promise<Machine> {
   const machine = cluster.machine(m3);
   assert.deepEqual([startedOn(machine), cluster.findNode(m3), cluster.memberOn(machine)], [[], undefined, undefined]);
   const silent = cluster.machines.filter(({ ssh }) => !ssh).map(({ name }) => name);
-  assert.doesNotMatch(Object.values(textsOfSite(cluster, m3, ...silent)).join(), /master-3|55\.21/);
+  assert.doesNotMatch(Object.values(filesOfSite(cluster, m3, ...silent)).join(), /master-3|55\.21/);
   return machine;
 }
 

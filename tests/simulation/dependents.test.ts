@@ -1,7 +1,7 @@
 /** Tests the checks for what depends on a host that is being retired: data, egress IPs and workloads. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { answerFor, retirementOf } from "../../commands/documents/diagnosis.ts";
+import { checkRetirement, retirementOf } from "../../commands/documents/diagnosis.ts";
 import { isStorageServer } from "../../providers/checks/dependents/data.ts";
 import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { HostEgress } from "../../providers/cluster/api/egress.ts";
@@ -18,7 +18,7 @@ import { simulatedDriver } from "../../simulator/driver/driver.ts";
 import { Interrupter, failAt, killAt } from "../../simulator/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
 import { type ClusterShape, site } from "../../simulator/model/install.ts";
-import { appBudget, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
+import { appPdb, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
 import {
@@ -42,7 +42,7 @@ async function stackWith(change: (cluster: Cluster) => unknown): Promise<Stack> 
 }
 
 /** Returns Preflight's result after this host's line is deleted. */
-async function verdictOn(
+async function preflightWithout(
   name: string,
   change: (cluster: Cluster) => unknown,
 ): Promise<{ refusal: string; notes: string }> {
@@ -51,7 +51,7 @@ async function verdictOn(
 }
 
 const refusalFor = async (name: string, change: (cluster: Cluster) => unknown): Promise<string> =>
-  (await verdictOn(name, change)).refusal;
+  (await preflightWithout(name, change)).refusal;
 
 const servedBy = (server: string) => (cluster: Cluster) => cluster.volumes.push(nfsVolume("pv-1", server));
 
@@ -65,9 +65,9 @@ describe("a volume that a host serves", () => {
     });
 
   it("is not attributed to the host if its server is another host, or is in another domain", async () => {
-    const other = await verdictOn(master3, servedBy(master2));
+    const other = await preflightWithout(master3, servedBy(master2));
     assert.doesNotMatch(other.refusal + other.notes, /pv-1|resolve/);
-    const foreign = await verdictOn(master3, servedBy("master-3.example.org"));
+    const foreign = await preflightWithout(master3, servedBy("master-3.example.org"));
     assert.equal(foreign.refusal, "");
     assert.match(foreign.notes, /could not resolve the storage server master-3\.example\.org/);
   });
@@ -87,7 +87,10 @@ describe("a volume that a host serves", () => {
   });
 
   it("may be unknown to the cluster, so membership in [nfs] is reported", async () => {
-    const { refusal, notes } = await verdictOn(master3, ({ inventory }) => (inventory.text += `\n[nfs]\n${master3}\n`));
+    const { refusal, notes } = await preflightWithout(
+      master3,
+      ({ inventory }) => (inventory.text += `\n[nfs]\n${master3}\n`),
+    );
     assert.equal(refusal, "");
     assert.match(notes, /master-3\.example\.com is in the inventory's group \[nfs\]/);
   });
@@ -216,8 +219,8 @@ describe("a local volume", () => {
         cluster.pods.push(...users);
       };
     assert.match(await refusalFor(node1, withUsers(userOn(node1))), /has the only copy of the local volume pv-1/);
-    assert.doesNotMatch(JSON.stringify(await verdictOn(node1, withUsers(userOn(node2)))), /pv-1/);
-    const unused = await verdictOn(node1, withUsers());
+    assert.doesNotMatch(JSON.stringify(await preflightWithout(node1, withUsers(userOn(node2)))), /pv-1/);
+    const unused = await preflightWithout(node1, withUsers());
     assert.equal(unused.refusal, "");
     assert.match(unused.notes, /could not find out which host has the data of pv-1/);
   });
@@ -399,7 +402,7 @@ describe("an application", () => {
   it("whose pods share only a PDB is drained one pod at a time", async () => {
     const stack = await stackWith((cluster) => {
       cluster.pods.push(member("a", node1), member("b", node2));
-      cluster.budgets = [appBudget("db", 1)];
+      cluster.budgets = [appPdb("db", 1)];
     });
     assert.deepEqual(awaitedIn(await stack.deleteLine(node1).deleteLine(node2).mustUp()), [[], ["a 1"]]);
   });
@@ -450,7 +453,7 @@ describe("an application", () => {
 });
 
 describe("doctor", () => {
-  async function lookWithout(name: string, stack: Stack) {
+  async function diagnoseWithout(name: string, stack: Stack) {
     const settings = checkSettings({ ...stack.config });
     const session = new Session(
       retirementChain,
@@ -464,8 +467,8 @@ describe("doctor", () => {
     const stack = await stackWith(servedBy(master3));
     const answers = [];
     for (const name of [master2, master3]) {
-      const { world, change } = await lookWithout(name, stack);
-      const { answer, risks, dependents } = answerFor(name, world, change, () => 1);
+      const { world, change } = await diagnoseWithout(name, stack);
+      const { answer, risks, dependents } = checkRetirement(name, world, change, () => 1);
       answers.push([answer, risks, dependents]);
     }
     assert.deepEqual(answers, [
@@ -475,7 +478,7 @@ describe("doctor", () => {
   });
 
   it("reports which check could not be run, as Preflight does", async () => {
-    const { world, change } = await lookWithout(master3, await stackWith(() => undefined));
+    const { world, change } = await diagnoseWithout(master3, await stackWith(() => undefined));
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
     for (const [part, code] of [
       ["storage", "volumes-unanswered"],
@@ -486,11 +489,11 @@ describe("doctor", () => {
         passing.map((refusal) => refusal.code),
         [code],
       );
-      const { answer, dependents } = answerFor(master3, without(part), change, () => 1);
+      const { answer, dependents } = checkRetirement(master3, without(part), change, () => 1);
       assert.equal(answer, "no");
       assert.match(String(dependents), /could not check .* \(denied\)/);
     }
-    const { answer, dependents } = answerFor(master3, without("room"), change, () => 1);
+    const { answer, dependents } = checkRetirement(master3, without("room"), change, () => 1);
     assert.equal(answer, "yes");
     assert.match(String(dependents), /could not list the pods \(denied\)/);
   });

@@ -20,7 +20,7 @@ const newStack = (more: Partial<StackConfig> = {}): Promise<Stack> =>
 const hostsOn = ({ cluster }: Stack, name: string): string => textOf(cluster.machine(name), hostsFilePath);
 const allFiles = (stack: Stack): string[] => stack.cluster.machines.map(({ name }) => hostsOn(stack, name));
 /** Returns the other machines whose /etc/hosts has an entry for the retired host. */
-const listing = (stack: Stack, retired = m3): string[] =>
+const hostsWithEntry = (stack: Stack, retired = m3): string[] =>
   stack.cluster.machines.flatMap(({ name }) =>
     name !== retired && hostsOn(stack, name).includes(retired) ? name : [],
   );
@@ -34,7 +34,7 @@ describe("a retirement", () => {
     const stack = await newStack();
     const before = hostsOn(stack, m0);
     const run = await stack.deleteLine(m3).mustUp();
-    assert.deepEqual(listing(stack), []);
+    assert.deepEqual(hostsWithEntry(stack), []);
     assert.equal(hostsOn(stack, m0), before.replace(entry, ""));
     assert.equal(hostsOn(stack, m3), before);
     assert.match(run.plan, /\/etc\/hosts +7 hosts: delete the entries of master-3/);
@@ -50,7 +50,7 @@ describe("a retirement", () => {
     assert.equal("HostsFile" in stack.state.resources, false);
     const run = await stack.waitDays(90).configure({ etcHosts: "clean" }).mustUp();
     assert.deepEqual(run.actions, hostsEdits(run));
-    assert.deepEqual(listing(stack), []);
+    assert.deepEqual(hostsWithEntry(stack), []);
     await assertIdle(stack);
   });
 
@@ -58,7 +58,7 @@ describe("a retirement", () => {
     const stack = await newStack();
     const run = await stack.deleteLine(n1).deleteLine(m3).mustUp();
     assert.equal(hostsEdits(run).length, 6);
-    assert.deepEqual([listing(stack, n1), listing(stack, m3)], [[m3], [n1]]);
+    assert.deepEqual([hostsWithEntry(stack, n1), hostsWithEntry(stack, m3)], [[m3], [n1]]);
   });
 
   it("is cleaned up only once: an entry added later is kept, even after the record on the masters has been rotated", async () => {
@@ -68,7 +68,7 @@ describe("a retirement", () => {
     await assertIdle(stack);
     for (const machine of stack.cluster.machines) machine.finished = [];
     assert.deepEqual(hostsEdits(await stack.mustUp()), []);
-    assert.deepEqual(listing(stack), [m0]);
+    assert.deepEqual(hostsWithEntry(stack), [m0]);
   });
 
   it("converges after a kill at any edit", async () => {
@@ -76,7 +76,7 @@ describe("a retirement", () => {
       const stack = await newStack();
       await stack.deleteLine(m3).mustUp({ stop: killAt((step) => step.do === "edit" && step.host === lb0, phase) });
       await stack.mustUp();
-      assert.deepEqual(listing(stack), []);
+      assert.deepEqual(hostsWithEntry(stack), []);
       await assertIdle(stack);
     }
   });
@@ -90,7 +90,7 @@ describe("the cleanup waits", () => {
     assert.match(run.notes.join(), /\/etc\/hosts keeps master-3 for now: an API restart is pending/);
     await assertIdle(stack);
     await stack.configure({ restart: "now" }).mustUp();
-    assert.deepEqual(listing(stack), []);
+    assert.deepEqual(hostsWithEntry(stack), []);
   });
 
   it("for a node that is unreachable", async () => {
@@ -98,7 +98,7 @@ describe("the cleanup waits", () => {
     stack.cluster.machine(n0).ssh = false;
     const run = await stack.deleteLine(m3).mustUp();
     assert.match(run.notes.join(), /\/etc\/hosts on node-0 could not be checked/);
-    assert.deepEqual(listing(stack), [n0]);
+    assert.deepEqual(hostsWithEntry(stack), [n0]);
     await assertIdle(stack);
     stack.cluster.machine(n0).ssh = true;
     assert.deepEqual((await stack.mustUp()).actions, ["edit node-0 hosts"]);
@@ -108,7 +108,7 @@ describe("the cleanup waits", () => {
     const stack = await newStack();
     const at = ({ host, title }: { host: string; title: string }) => host === n0 && title.startsWith(hostsFilePath);
     const run = await stack.deleteLine(m3).up({ stop: failAt(at) });
-    assert.deepEqual([run.error, listing(stack)], ["", [n0]]);
+    assert.deepEqual([run.error, hostsWithEntry(stack)], ["", [n0]]);
     assert.ok(run.steps.some((step) => step.do === "report"));
     assert.deepEqual((await stack.mustUp()).actions, ["edit node-0 hosts"]);
     await assertIdle(stack);
@@ -119,10 +119,10 @@ describe("the cleanup waits", () => {
     stack.cluster.volumes.push(nfsVolume("registry", m3));
     const run = await stack.acknowledge(`lost-replicas:${m3}`).deleteLine(m3).mustUp();
     assert.match(run.notes.join(), /keeps master-3 for now: that host serves the NFS volume registry/);
-    assert.equal(listing(stack).length, 7);
+    assert.equal(hostsWithEntry(stack).length, 7);
     stack.cluster.volumes = [];
     await stack.mustUp();
-    assert.deepEqual(listing(stack), []);
+    assert.deepEqual(hostsWithEntry(stack), []);
   });
 });
 
@@ -159,7 +159,7 @@ describe("an entry is kept", () => {
     const stack = await newStack();
     append(stack, n0, "# Ansible managed\n");
     const run = await stack.deleteLine(m3).mustUp();
-    assert.deepEqual(listing(stack), [n0]);
+    assert.deepEqual(hostsWithEntry(stack), [n0]);
     assert.match(run.notes.join(), /on node-0 is not cleaned up: a comment in it says that Ansible manages it/);
     await assertIdle(stack);
   });
@@ -176,14 +176,14 @@ describe("an entry is kept", () => {
         }),
       }),
     });
-    assert.deepEqual(listing(stack), [m0, lb0]);
+    assert.deepEqual(hostsWithEntry(stack), [m0, lb0]);
   });
 
   it("on a load balancer whose configuration still uses the name", async () => {
     const stack = await newStack();
     editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);
     const run = await stack.deleteLine(m3).mustUp();
-    assert.deepEqual(listing(stack), [lb0, site.balancer(1).name]);
+    assert.deepEqual(hostsWithEntry(stack), [lb0, site.balancer(1).name]);
     assert.match(run.notes.join(), /haproxy.cfg still uses that name/);
   });
 });
@@ -200,7 +200,7 @@ describe("a return", () => {
       assert.match(run.plan, /\/etc\/hosts +7 hosts: put back its entries/);
       await assertIdle(stack);
       await stack.deleteLine(m3).configure({ etcHosts: "clean" }).mustUp();
-      assert.deepEqual(listing(stack), []);
+      assert.deepEqual(hostsWithEntry(stack), []);
     });
 
   it("keeps later edits, including the deletion of another host's entry", async () => {
@@ -219,6 +219,6 @@ describe("a return", () => {
     append(stack, n0, "# This file is managed by Puppet\n");
     const { plan } = await stack.putLine(m3).mustUp();
     assert.match(plan.replaceAll(/\s+/g, " "), /put master-3.example.com back into \/etc\/hosts on node-0 manually/);
-    assert.ok(!listing(stack).includes(n0));
+    assert.ok(!hostsWithEntry(stack).includes(n0));
   });
 });

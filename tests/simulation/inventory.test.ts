@@ -14,7 +14,7 @@ const adopted = (): Promise<Stack> =>
 const isIn = ({ cluster }: Stack, group: string, name: string): boolean => cluster.inventoryGroup(group).includes(name);
 
 describe("one run removes a host and restores a master", () => {
-  async function returnBesideDeadNode(): Promise<Stack> {
+  async function returnWithDeadNode(): Promise<Stack> {
     const stack = await adopted();
     await quickUp(stack.deleteLine(m3));
     terminate(stack.cluster, stack.cluster.machine(node1));
@@ -22,7 +22,7 @@ describe("one run removes a host and restores a master", () => {
   }
 
   it("a master returns while the line of a node without a Node object is deleted", async () => {
-    const stack = await returnBesideDeadNode();
+    const stack = await returnWithDeadNode();
     const { steps, plan } = await stack.mustUp();
     assert.equal(steps.filter((step) => step.do === "edit-inventory").length, 1);
     assert.match(plan, /masters 3 → 4/);
@@ -31,7 +31,7 @@ describe("one run removes a host and restores a master", () => {
 
   for (const when of ["before", "after"] as const)
     it(`with inventory.commit, killed ${when} the edit`, async () => {
-      const stack = await returnBesideDeadNode();
+      const stack = await returnWithDeadNode();
       const { inventory } = stack.cluster;
       inventory.committed = inventory.text;
       stack.configure({ inventory: { ...stack.config.inventory, commit: true } });

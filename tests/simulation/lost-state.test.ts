@@ -4,18 +4,18 @@ import { it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { killAt } from "../../simulator/interruption.ts";
-import { findWayOut } from "../../simulator/invariants/advice.ts";
+import { followAdvice } from "../../simulator/invariants/advice.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { assertLeadsOut, requestedOperations } from "./requests.ts";
+import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";
 
-const playsAll = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
+const runsAllCases = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
 
 /** A refusal may require a manual step, such as adding a server line, which the simulator cannot perform. */
 async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise<boolean> {
   const { reasons } = await stack.preflight();
-  return reasons.length > 0 && "undecided" in (await findWayOut(stack, accepted, reasons));
+  return reasons.length > 0 && "undecided" in (await followAdvice(stack, accepted, reasons));
 }
 
 for (const [name, { before, request }] of Object.entries(requestedOperations))
@@ -35,13 +35,13 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
       ["restart-master", "join-member", "put-back", "restore-node", "delete-node"].includes(step.do),
     );
     assert.notDeepEqual(usual, []);
-    for (const step of playsAll ? steps : usual) {
+    for (const step of runsAllCases ? steps : usual) {
       const killed = start.copy();
       await quickUp(killed, killAt(steps.indexOf(step), "within"));
       for (const state of states) {
         const stack = killed.copy().restoreState(state);
         if (await needsManualWork(stack, accepted)) continue;
-        await assertLeadsOut(stack, accepted).catch((cause: unknown) => {
+        await assertAdviceResolves(stack, accepted).catch((cause: unknown) => {
           throw new Error(`after a kill in ${describeStep(step)}: ${(cause as Error).message}`, { cause });
         });
       }

@@ -9,7 +9,7 @@ import {
   addNode,
   installCluster,
   installNode,
-  listInInventory,
+  addToInventory,
   removeMemberOf,
   setPower,
   site,
@@ -28,12 +28,12 @@ import {
   powerOff,
   quickUp,
   refusalOfUp,
-  textsOfSite,
+  filesOfSite,
 } from "./support.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
 const [e0, e2, e3] = [etcdName(0), etcdName(2), etcdName(3)];
-const fourApart = { members: [0, 1, 2, 3].map(site.etcd) };
+const fourEtcdHosts = { members: [0, 1, 2, 3].map(site.etcd) };
 const twoOnMasters = { members: [site.master(0), site.master(1), site.etcd(2)] };
 
 /** Lists the steps with the host that each runs on, such as `remove-member etcd-0`. Backups and edits are left out. */
@@ -44,7 +44,7 @@ const stepsOn = ({ steps }: Run): string[] =>
 
 /** Returns the files that contain a word, ignoring those on the host `except`. */
 const filesWith = (cluster: Cluster, word: string, except = word): string[] =>
-  Object.entries(textsOfSite(cluster, except)).flatMap(([file, text]) => (text.includes(word) ? file : []));
+  Object.entries(filesOfSite(cluster, except)).flatMap(([file, text]) => (text.includes(word) ? file : []));
 
 /** Returns the first two lines of the plan. */
 const headOf = ({ plan }: Run): string[] =>
@@ -59,7 +59,7 @@ async function assertResumes(start: Stack): Promise<void> {
   await quickUp(undisturbed);
   await afterEachKill(start, async (stack, killed, whole) => {
     const both = [...killed.steps, ...(await quickUp(stack)).steps].map((step) => step.do);
-    assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(undisturbed.cluster));
+    assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(undisturbed.cluster));
     assert.deepEqual(
       whole.steps.filter((step) => !both.includes(step.do)),
       [],
@@ -74,7 +74,7 @@ describe("an etcd host whose line is deleted", () => {
   const flannel = ["master-0", "master-1", "master-2", "master-3", "node-0"].map((host) => `restart-flannel ${host}`);
 
   it("leaves etcd and every list of members; no Node, pool or master is removed", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     const run = await stack.mustUp();
     assert.deepEqual(stepsOn(run), [
       ...["snapshot etcd-0", "remove-member etcd-0", "stop-etcd-service etcd-3", ...restarts, ...flannel],
@@ -90,7 +90,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 
   it("hands over the CA and the leadership first, and is resumed after a kill at any step", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(e0);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e0);
     assert.deepEqual(stepsOn(await quickUp(stack.copy())).slice(1, 4), [
       "hand-over etcd-1",
       "stop-leader etcd-0",
@@ -113,7 +113,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 
   it("needs host-gone if it is dead, and its CA then comes from its archive", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(e0);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e0);
     powerOff(stack, e0);
     const withoutArchives = stack.copy();
     withoutArchives.cluster.archives = [];
@@ -124,7 +124,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 
   it("remains a node, with its credentials, if it is also declared as a node", async () => {
-    const cluster = installCluster({ ...fourApart, flannel: false });
+    const cluster = installCluster({ ...fourEtcdHosts, flannel: false });
     installNode(cluster, cluster.machine(e3));
     const stack = new Stack(cluster).configure({ credentials: "destroy" });
     await quickUp(stack);
@@ -139,7 +139,7 @@ describe("an etcd host whose line is deleted", () => {
 
   it("loses only etcd's credentials with `credentials: destroy`", async () => {
     const { steps } = await quickUp(
-      (await adoptedStack(fourApart)).configure({ credentials: "destroy" }).deleteLine(e3),
+      (await adoptedStack(fourEtcdHosts)).configure({ credentials: "destroy" }).deleteLine(e3),
     );
     const paths =
       steps
@@ -154,7 +154,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 
   it("does not leave if its line is only renamed, and later leaves only under its new name", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     const renamed = "other.example.com";
     assert.deepEqual((await quickUp(stack.putLine(renamed, { address: site.etcd(3).address }, "etcd"))).steps, []);
     assert.equal(
@@ -171,7 +171,7 @@ describe("an etcd host whose line is deleted", () => {
       cluster.bootstrap(machine, cluster.members.at(-1)?.id ?? "");
       cluster.startService(machine, "etcd");
     };
-    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     const early = stack.copy();
     replaceMember(early.cluster);
     assert.match(
@@ -180,7 +180,7 @@ describe("an etcd host whose line is deleted", () => {
     );
     await quickUp(stack);
     replaceMember(stack.cluster);
-    listInInventory(stack.cluster, "etcd", e3);
+    addToInventory(stack.cluster, "etcd", e3);
     assert.match(
       await refusalOfUp(stack),
       new RegExp(`etcd has a member that is not declared: ${stack.cluster.members.at(-1)?.id}`),
@@ -189,7 +189,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 
   it("is not stopped if it now serves another cluster", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     const machine = stack.cluster.machine(e3);
     removeMemberOf(stack.cluster, machine);
     machine.etcdData = { member: "ee", cluster: "ff", hash: "1" };
@@ -200,7 +200,7 @@ describe("an etcd host whose line is deleted", () => {
   });
 
   it("lists the Nodes whose flannel is not edited", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     addNode(stack.cluster, site.node(7));
     assert.match(
       (await quickUp(stack)).notes.join("\n"),
@@ -213,7 +213,7 @@ describe("a remaining member that is down", () => {
   const down = `member-down:${e2}`;
 
   it("lets a master retire once that is acknowledged", async () => {
-    const stack = (await adoptedStack({ members: fourApart.members.slice(0, 3) })).deleteLine(m3);
+    const stack = (await adoptedStack({ members: fourEtcdHosts.members.slice(0, 3) })).deleteLine(m3);
     powerOff(stack, e2);
     assert.match(
       await refusalOfUp(stack),
@@ -228,7 +228,7 @@ describe("a remaining member that is down", () => {
   });
 
   it("keeps the CA that it holds, even if a dead master leaves", async () => {
-    const stack = (await adoptedStack(fourApart)).deleteLine(m3);
+    const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(m3);
     for (const name of [e0, m3]) powerOff(stack, name);
     const run = await quickUp(stack.acknowledge(`member-down:${e0}`, `host-gone:${m3}`));
     assert.ok(run.actions.includes("delete-node master-3"));
@@ -242,7 +242,7 @@ describe("a remaining member that is down", () => {
   });
 
   it("has its etcd.conf fixed when it is back, even many runs later", async () => {
-    const stack = await adoptedStack(fourApart);
+    const stack = await adoptedStack(fourEtcdHosts);
     powerOff(stack, e2);
     await quickUp(stack.deleteLine(e3).acknowledge(down));
     await assertNoUpdate(stack);
@@ -330,8 +330,8 @@ describe("a master with `etcd: false`", () => {
       "set-aside-data master-3",
       "join-member master-3",
     ]);
-    const [expected, own] = [textsOfSite(installCluster()), `${m3}:${masterPaths.etcdConf}`];
-    assert.deepEqual(textsOfSite(stack.cluster), {
+    const [expected, own] = [filesOfSite(installCluster()), `${m3}:${masterPaths.etcdConf}`];
+    assert.deepEqual(filesOfSite(stack.cluster), {
       ...expected,
       [own]: expected[own]?.replace("STATE=new", "STATE=existing"),
     });
@@ -437,7 +437,7 @@ describe("a master with `etcd: false`", () => {
 describe("a member that was removed manually", () => {
   /** Returns a stack with a member that was never declared, and was removed before the first `up`. */
   async function neverDeclared(prepare: (cluster: Cluster) => void = () => undefined): Promise<Stack> {
-    const cluster = installCluster(fourApart);
+    const cluster = installCluster(fourEtcdHosts);
     removeMemberOf(cluster, cluster.machine(e3));
     prepare(cluster);
     const stack = new Stack(cluster).deleteLine(e3);
@@ -446,7 +446,7 @@ describe("a member that was removed manually", () => {
   }
 
   it("is refused while it is declared, and deleting its line removes the rest", async () => {
-    const stack = await adoptedStack(fourApart);
+    const stack = await adoptedStack(fourEtcdHosts);
     removeMemberOf(stack.cluster, stack.cluster.machine(e3));
     assert.match(await refusalOfUp(stack), /if its member was removed on purpose, delete its line/);
     assert.ok((await quickUp(stack.deleteLine(e3))).actions.includes("stop-etcd-service etcd-3"));
@@ -477,6 +477,6 @@ describe("a member that was removed manually", () => {
   });
 
   it("is left alone while it is being added", async () => {
-    await assertNoUpdate(await neverDeclared((cluster) => listInInventory(cluster, "new_etcd", e3)));
+    await assertNoUpdate(await neverDeclared((cluster) => addToInventory(cluster, "new_etcd", e3)));
   });
 });

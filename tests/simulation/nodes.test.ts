@@ -14,12 +14,12 @@ import {
   editHaproxies,
   installCluster,
   installNode,
-  listInInventory,
+  addToInventory,
   setPower,
   site,
 } from "../../simulator/model/install.ts";
 import { backendText, shortName } from "../../simulator/model/texts.ts";
-import { appBudget, appPod } from "../../simulator/model/workloads.ts";
+import { appPdb, appPod } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFormat2, withoutProperties } from "../../simulator/released-state.ts";
 import { type Run, Stack } from "../../simulator/stack.ts";
@@ -31,7 +31,7 @@ import {
   oneLineOf,
   quickUp,
   refusalOfUp,
-  textsOfSite,
+  filesOfSite,
 } from "./support.ts";
 
 const [infra0, infra1] = [site.infra(0).name, site.infra(1).name];
@@ -50,7 +50,7 @@ async function adoptedWithNodes(config: Partial<StackConfig> = {}): Promise<Stac
   return withApplications(
     stack,
     [appPod("web", node1), appPod("web", node2), appPod("mail", node3)],
-    [appBudget("web", 1)],
+    [appPdb("web", 1)],
   );
 }
 
@@ -89,7 +89,7 @@ describe("nodes whose lines are deleted", () => {
       "oc scale deploymentconfig/router -n default '--current-replicas=2' '--replicas=1'",
     ]);
     assert.deepEqual(workerNodes(stack.cluster), ["infra-0", "node-0", "node-2", "node-3"]);
-    assert.doesNotMatch(Object.values(textsOfSite(stack.cluster)).join(), /infra-1|node-1\b/);
+    assert.doesNotMatch(Object.values(filesOfSite(stack.cluster)).join(), /infra-1|node-1\b/);
     assert.match(run.plan, /^ +room +the 2 evicted pods fit$/m);
     await assertNoUpdate(stack);
   });
@@ -108,7 +108,7 @@ describe("nodes whose lines are deleted", () => {
     await afterEachKill(start, async (stack) => {
       assert.ok(allSteps(await quickUp(stack)).includes("report node-1"));
       assert.deepEqual(workerNodes(stack.cluster), workerNodes(undisturbed.cluster));
-      assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(undisturbed.cluster));
+      assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(undisturbed.cluster));
       await assertNoUpdate(stack);
     });
   });
@@ -190,7 +190,7 @@ describe("a node's retirement does not stay open forever", () => {
     await quickUp(stack);
     const successor = stack.waitDays(365).cluster.addMachine(infra1, site.infra(1).address);
     editHaproxies(cluster, (text) => text + backendText("again", [successor], 80));
-    listInInventory(cluster, "nodes", infra1);
+    addToInventory(cluster, "nodes", infra1);
     // Only the outputs are updated, because of the new backend and the new inventory line.
     const { steps, updated } = await quickUp(stack);
     const renewed = ["LoadBalancerPool lb-0.example.com", "LoadBalancerPool lb-1.example.com", "AnsibleInventory"];
@@ -289,7 +289,7 @@ describe("retiring a node is refused if it", () => {
   });
 
   it("is blocked by a PDB, and no other node is left to drain", async () => {
-    const block = (cluster: Cluster): unknown => (cluster.budgets = [appBudget("web", 0)]);
+    const block = (cluster: Cluster): unknown => (cluster.budgets = [appPdb("web", 0)]);
     assert.match(await awaited(block, node1), /the drain of node-1\S* would be blocked/);
     assert.equal(await awaited(block, node1, node3), "");
   });
@@ -376,7 +376,7 @@ describe("the drains of several nodes", () => {
   it("run in parallel up to drain.atOnce, unless they share a PDB or an application", async () => {
     const shared = { labels: new Map([["app", "web"]]) };
     const ways: [CapacityPod[], Pdb[]][] = [
-      [[appPod("a", node1, shared), appPod("b", node2, shared)], [appBudget("web", 2)]],
+      [[appPod("a", node1, shared), appPod("b", node2, shared)], [appPdb("web", 2)]],
       [[appPod("a", node1), appPod("a", node2)], []],
     ];
     for (const [pods, budgets] of ways) {
@@ -401,7 +401,7 @@ describe("the drains of several nodes", () => {
   });
 
   it("leave the node that a PDB blocks until last, and the plan reports it", async () => {
-    const stack = withApplications(await adoptedWithNodes(), [appPod("web", node1)], [appBudget("web", 0)]);
+    const stack = withApplications(await adoptedWithNodes(), [appPod("web", node1)], [appPdb("web", 0)]);
     const run = await withoutThree(stack).up();
     assert.deepEqual(wavesIn(run), [[node2], [node3], [node1]]);
     assert.match(run.notes.join("\n"), /the drain of node-1\S* would be blocked: the budget demo\/web/);

@@ -1,6 +1,6 @@
 /** Runs the main operations on a model of the lab, so that their steps can be compared with those on the real lab. */
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
-import { readEntry } from "../../providers/remote/record/read.ts";
+import { parseRecordEntry } from "../../providers/remote/record/read.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import type { JournalEntry } from "../../simulator/model/cluster.ts";
@@ -39,10 +39,10 @@ export interface ModelledOperation {
 }
 
 /** Runs the scenario on the model in the same way as on the lab: each operation is killed once, and then finished. */
-export async function playOnModel(story: OperationStory): Promise<ModelledOperation[]> {
+export async function runOnModel(story: OperationStory): Promise<ModelledOperation[]> {
   const stack = modelOfLab(story);
   await quickUp(stack);
-  const played: ModelledOperation[] = [];
+  const results: ModelledOperation[] = [];
   for (const [operation, killedAfter] of operationsOf(story)) {
     await quickUp(
       prepareOnModel[operation](stack),
@@ -51,9 +51,9 @@ export async function playOnModel(story: OperationStory): Promise<ModelledOperat
     const killed = stack.copy();
     await quickUp(stack);
     const runs = Object.values(stack.cluster.journal).slice(-2);
-    played.push({ operation, killed, finished: stack.copy(), steps: comparable(runs.flatMap(({ steps }) => steps)) });
+    results.push({ operation, killed, finished: stack.copy(), steps: comparable(runs.flatMap(({ steps }) => steps)) });
   }
-  return played;
+  return results;
 }
 
 /** For each resource: its kinds of steps in order, and the hosts of each kind. */
@@ -75,7 +75,7 @@ function comparable(steps: JournalEntry["steps"]): ComparableSteps {
 export function stepsInTranscript(transcript: string): ComparableSteps {
   const steps = transcript
     .split("\n")
-    .map((line) => readEntry(line))
+    .map((line) => parseRecordEntry(line))
     .flatMap((entry) => (entry?.kind === "step" && entry.state === "begin" ? [entry] : []));
   return comparable([...groupBy(steps, ({ run }) => run).values()].slice(-2).flat());
 }

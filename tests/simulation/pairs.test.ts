@@ -7,15 +7,15 @@ import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { assertLeadsOut, requestedOperations } from "./requests.ts";
+import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";
 
 /** Returns two interruptions for each resource with steps: a kill before its first step, and a failure after its last. */
 async function stopsOf(stack: Stack): Promise<Stop[]> {
-  const whole = stack.copy();
-  await quickUp(whole);
+  const uninterrupted = stack.copy();
+  await quickUp(uninterrupted);
   const resources =
-    Object.values(whole.cluster.journal)
+    Object.values(uninterrupted.cluster.journal)
       .at(-1)
       ?.steps.map(({ resource }) => resource) ?? [];
   return [...new Set(resources)].flatMap((type) => [
@@ -24,13 +24,13 @@ async function stopsOf(stack: Stack): Promise<Stop[]> {
   ]);
 }
 
-const playsAll = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
+const runsAllCases = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
 const pairs = Object.entries(requestedOperations).flatMap((first) =>
   Object.entries(requestedOperations).map((second) => ({ first, second })),
 );
 
 for (const [at, { first, second }] of pairs.entries())
-  if (playsAll || at % 6 === 4)
+  if (runsAllCases || at % 6 === 4)
     void it(`${first[0]} is interrupted, and ${second[0]} follows`, async () => {
       const start = await adoptedStack(
         { masters: 5, nodes: 3 },
@@ -39,12 +39,12 @@ for (const [at, { first, second }] of pairs.entries())
       for (const [n, [, { before }]] of [first, second].entries()) if (before?.(start, n)) await quickUp(start);
       first[1].request(start, 0);
       const stops = await stopsOf(start);
-      for (const stop of playsAll ? stops : stops.slice(-5, -4)) {
+      for (const stop of runsAllCases ? stops : stops.slice(-5, -4)) {
         const stack = start.copy();
         const { stoppedAt } = await quickUp(stack, stop);
         const accepted = structuredClone(stack.config);
         second[1].request(stack, 1);
-        await assertLeadsOut(stack, accepted).catch((cause: unknown) => {
+        await assertAdviceResolves(stack, accepted).catch((cause: unknown) => {
           throw new Error(
             `after a ${stop.how} ${stop.phase ?? ""} ${stoppedAt?.do ?? ""}: ${(cause as Error).message}`,
             { cause },

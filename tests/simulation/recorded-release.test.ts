@@ -4,12 +4,12 @@ import { describe, it } from "node:test";
 import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
 import type { RememberedHosts } from "../../providers/engine/model/world.ts";
-import { settingsFrom } from "../../providers/formats/settings.ts";
+import { readSettings } from "../../providers/formats/settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
-import { playOnModel, stepsInTranscript } from "./operations.ts";
+import { runOnModel, stepsInTranscript } from "./operations.ts";
 import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
-import { assertNoAction, textsOfSite } from "./support.ts";
+import { assertNoAction, filesOfSite } from "./support.ts";
 
 const recordings = readRecordings("b761816e");
 
@@ -30,7 +30,7 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
   cluster.now = Math.ceil(Date.parse(lastTime) / 1000) + 60;
   stack.state = {
     resources,
-    settings: settingsFrom((key) => provider[`openshift-masters:${key}`] as string | undefined),
+    settings: readSettings((key) => provider[`openshift-masters:${key}`] as string | undefined),
   };
   return stack.acknowledge(
     ...((parse(config) as { config: Record<string, string[]> }).config["openshift-masters:acknowledge"] ?? []),
@@ -39,7 +39,7 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
 
 for (const story of operationStories)
   describe(Object.keys(story.operations).join(", "), async () => {
-    for (const { operation, killed, finished, steps } of await playOnModel(story)) {
+    for (const { operation, killed, finished, steps } of await runOnModel(story)) {
       const recorded = (when: "killed" | "finished"): Recording =>
         recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
 
@@ -53,7 +53,7 @@ for (const story of operationStories)
       it(`${operation}: a run that was killed under that release is finished`, async () => {
         const stack = withRecordedState(killed.copy(), recorded("killed"));
         assert.notDeepEqual((await stack.mustUp()).actions, []);
-        assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(finished.cluster));
+        assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(finished.cluster));
         await assertNoAction(stack);
       });
 

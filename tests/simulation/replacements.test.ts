@@ -31,7 +31,7 @@ import {
   quickUp,
   refusalOfUp,
   startedOn,
-  textsOfSite,
+  filesOfSite,
 } from "./support.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
@@ -39,7 +39,7 @@ const [lb0, node0] = [site.balancer(0).name, nodeName(0)];
 
 /** Normalizes the files for comparison, because a master's position in NO_PROXY and in the inventory may differ. */
 const textsWithout = (cluster: Cluster, ...except: string[]): Record<string, string> =>
-  mapValues(textsOfSite(cluster, ...except), (text, key) =>
+  mapValues(filesOfSite(cluster, ...except), (text, key) =>
     key === "inventory" ? text.split("\n").sort().join("\n") : text.replace(",172.30.0.1", ""),
   );
 
@@ -48,7 +48,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(name))));
   const lost = async (name = m2): Promise<Stack> => replace(await adoptedStack({ masters: 3 }), name);
 
-  async function assertWhole(stack: Stack, name: string): Promise<void> {
+  async function assertRestored(stack: Stack, name: string): Promise<void> {
     const { cluster } = stack;
     assert.deepEqual(textsWithout(cluster, name), textsWithout(installCluster({ masters: 3 }), name));
     assert.deepEqual(startedOn(cluster.machine(name)), ["apiserver.yaml", "controller.yaml", "etcd.yaml"]);
@@ -68,14 +68,14 @@ describe("a master's machine is lost, and an empty machine has its name and addr
       ...["join-member", "enable-manifest", "restore-node", "put-back", "prove-cluster"],
     ]);
     assert.equal(steps.find((step) => step.do === "remove-lost-member")?.member, dead);
-    await assertWhole(stack, m2);
+    await assertRestored(stack, m2);
   });
 
   for (const name of [m2, m0])
     it(`${name}: after a kill at any step, the next run finishes`, async () => {
       await afterEachKill(await lost(name), async (stack) => {
         await quickUp(stack);
-        await assertWhole(stack, name);
+        await assertRestored(stack, name);
       });
     });
 
@@ -99,7 +99,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
       powerOff(stack, m2);
       await quickUp(stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`));
       assert.equal(stack.cluster.members.length, 2);
-      assert.doesNotMatch(JSON.stringify(textsOfSite(stack.cluster, m2)), /master-2|55\.13/);
+      assert.doesNotMatch(JSON.stringify(filesOfSite(stack.cluster, m2)), /master-2|55\.13/);
     });
   });
 
@@ -119,11 +119,11 @@ describe("a master's machine is lost, and an empty machine has its name and addr
 
   it("the machine gets nothing unless its own id is acknowledged", async () => {
     const stack = await lost();
-    const says = new RegExp(
+    const pattern = new RegExp(
       `master-2\\S+ \\(192\\.168\\.55\\.13\\) is an empty machine.*console says ${stack.cluster.machine(m2).id}`,
     );
     for (const risks of [[], [`machine-changed:${m2}`], [`machine-changed:${m2}:${"f".repeat(12)}`]])
-      assert.match(await refusalOfUp(stack.acknowledge(...risks)), says);
+      assert.match(await refusalOfUp(stack.acknowledge(...risks)), pattern);
   });
 
   it("a machine id that stays acknowledged has no effect on a working master", async () => {
@@ -164,11 +164,11 @@ describe("a master's machine is lost, and an empty machine has its name and addr
       /the Node master-2\S+ is still Ready/,
     ],
   ];
-  for (const [what, change, says] of cases)
+  for (const [what, change, pattern] of cases)
     it(`refused: ${what}`, async () => {
       const stack = await lost();
       change(stack.cluster.machine(m2), stack.cluster);
-      assert.match(await refusalOfUp(stack), says);
+      assert.match(await refusalOfUp(stack), pattern);
     });
 
   it("refused: another member is unhealthy", async () => {
@@ -291,10 +291,10 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
       /lb-0\S+ .*is no model for master-3\S+ add its server line by hand/,
     ],
   ];
-  for (const [what, change, says] of cases)
+  for (const [what, change, pattern] of cases)
     it(`no master is retired for it if ${what}`, async () => {
       const stack = (await scaledUp()).deleteLine(m2);
       change(stack.cluster);
-      assert.match(await refusalOfUp(stack), says);
+      assert.match(await refusalOfUp(stack), pattern);
     });
 });

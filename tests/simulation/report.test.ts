@@ -35,7 +35,7 @@ const kindsIn = ({ actions }: FollowUpReport): string[] => actions.map(({ kind }
 const followUpLines = (summary: string): string[] => /^ +follow-up[^]*/m.exec(summary)?.[0].split("\n") ?? [];
 
 /** Fails the test if anything other than the machine id is read from the address. */
-const forbidding =
+const probesForbiddenAt =
   (address: string): UpOptions["probes"] =>
   (probes) =>
     Object.fromEntries(
@@ -111,21 +111,21 @@ describe("no further command is run at an address", () => {
   it("that belongs to another machine", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     reinstall(stack.cluster, site.master(3));
-    const report = await stack.report([], forbidding(address));
+    const report = await stack.report([], probesForbiddenAt(address));
     assert.deepEqual([report.done, report.hosts[0]?.state, report.actions[0]?.on], [true, "replaced", []]);
   });
 
   it("with another host key", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     const machine = () => Promise.resolve({ hasOtherHostKey: true } as const);
-    const { hosts } = await stack.report([], (probes) => ({ ...forbidding(address)?.(probes), machine }));
+    const { hosts } = await stack.report([], (probes) => ({ ...probesForbiddenAt(address)?.(probes), machine }));
     assert.equal(hosts[0]?.reason, "its host key has changed");
   });
 
   it("that a new Node has", async () => {
     const stack = await afterRetirement();
     addNode(stack.cluster, { name: "new.example.com", address });
-    const report = await stack.report([], forbidding(address));
+    const report = await stack.report([], probesForbiddenAt(address));
     assert.deepEqual([report.hosts[0]?.state, report.actions], ["reused", []]);
   });
 });

@@ -1,7 +1,7 @@
 /** Simulates an administrator who requests each operation and follows the advice in refusals. */
 import assert from "node:assert/strict";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { findWayOut } from "../../simulator/invariants/advice.ts";
+import { followAdvice } from "../../simulator/invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft } from "../../simulator/invariants/second-run.ts";
 import { describeViolation } from "../../simulator/invariants/violation.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
@@ -37,19 +37,19 @@ export const requestedOperations: Readonly<Record<string, OperationRequest>> = {
 };
 
 /** Runs `up`, follows the advice of any refusal, and then requests again whatever that advice postponed. */
-export async function assertLeadsOut(stack: Stack, accepted: Stack["config"]): Promise<void> {
+export async function assertAdviceResolves(stack: Stack, accepted: Stack["config"]): Promise<void> {
   const wanted = structuredClone(stack.config);
   for (let round = 0; round < 4; round += 1) {
     const { reasons } = await stack.preflight();
     if (reasons.length > 0) {
-      const way = await findWayOut(stack, accepted, reasons);
+      const way = await followAdvice(stack, accepted, reasons);
       assert.ok("moves" in way, `no way out of: ${reasons[0]?.message ?? ""}`);
       for (const move of way.moves) move.apply(stack);
     }
     const run = await stack.mustUp();
-    const isPutOff = announcesSecondRun(run);
-    if (!isPutOff) assert.deepEqual((await checkNothingLeft(stack)).map(describeViolation), []);
-    if (reasons.length === 0 && !isPutOff) return;
+    const isPostponed = announcesSecondRun(run);
+    if (!isPostponed) assert.deepEqual((await checkNothingLeft(stack)).map(describeViolation), []);
+    if (reasons.length === 0 && !isPostponed) return;
     accepted = stack.config;
     stack.configure({ ...wanted, acknowledge: stack.config.acknowledge });
   }

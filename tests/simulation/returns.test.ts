@@ -20,7 +20,7 @@ import {
   quickUp,
   refusalOfUp,
   startedOn,
-  textsOfSite,
+  filesOfSite,
 } from "./support.ts";
 
 const [m0, m1, m3, m4] = [masterName(0), masterName(1), masterName(3), masterName(4)];
@@ -47,7 +47,7 @@ const configOf = (cluster: Cluster, name: string): string => textOf(cluster.mach
 async function assertAsBefore(stack: Stack, name: string): Promise<void> {
   const { cluster } = stack;
   const joined = `${name}:${masterPaths.etcdConf}`;
-  assert.deepEqual(textsOfSite(cluster, joined), textsOfSite(installCluster(), joined));
+  assert.deepEqual(filesOfSite(cluster, joined), filesOfSite(installCluster(), joined));
   assert.deepEqual(startedOn(cluster.machine(name)), ["apiserver.yaml", "controller.yaml", "etcd.yaml"]);
   assert.deepEqual([cluster.members.length, cluster.voters.length], [4, 4]);
   assert.equal(cluster.node(name).unschedulable, false);
@@ -100,7 +100,7 @@ describe("a retired master's line is put back", () => {
     const atApi = killAt((step) => step.do === "disable-manifest" && step.manifest === "apiserver.yaml");
     await quickUp(stack.deleteLine(m3).deleteLine(m4), atApi);
     await quickUp(stack.putLine(m3).putLine(m4));
-    assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(installCluster({ masters: 5 })));
+    assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(installCluster({ masters: 5 })));
     for (const name of [m3, m4]) assert.equal(stack.cluster.node(name).unschedulable, false);
   });
 

@@ -10,7 +10,7 @@ import {
   addMaster,
   addNode,
   editHaproxies,
-  listInInventory,
+  addToInventory,
   reinstall,
   removeMemberOf,
   serialPaths,
@@ -99,7 +99,7 @@ describe("2. a node's line remains after its machine is gone, and another Node g
   const successor = { name: nodeName(9), address: site.node(1).address };
   const adopted = (): Promise<Stack> => adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
 
-  async function assertSuccessorSpared(stack: Stack): Promise<void> {
+  async function assertSuccessorUntouched(stack: Stack): Promise<void> {
     await stack.up();
     assert.deepEqual((await stack.deleteLine(node1).up()).violations, []);
     assert.equal(stack.cluster.node(successor.name).unschedulable, false);
@@ -109,14 +109,14 @@ describe("2. a node's line remains after its machine is gone, and another Node g
     const stack = await adopted();
     terminate(stack.cluster, stack.cluster.machine(node1));
     addNode(stack.cluster, successor);
-    await assertSuccessorSpared(stack);
+    await assertSuccessorUntouched(stack);
   });
 
   it("the node was retired, and a merge brings its line back", async () => {
     const stack = await adopted();
     await quickUp(stack.deleteLine(node1));
     addNode(stack.waitDays(30).cluster, successor);
-    await assertSuccessorSpared(stack.putLine(node1, { address: successor.address }, "nodes"));
+    await assertSuccessorUntouched(stack.putLine(node1, { address: successor.address }, "nodes"));
   });
 });
 
@@ -291,7 +291,7 @@ describe("10. a dead node's address belongs to a router of another cluster", () 
     );
     for (const router of routers) {
       router.otherPorts = [443];
-      listInInventory(cluster, "staging", `${router.name} ansible_host=${router.address}`);
+      addToInventory(cluster, "staging", `${router.name} ansible_host=${router.address}`);
     }
     editHaproxies(cluster, (text) => text + backendText("staging-https", routers, 443));
     assert.deepEqual((await stack.waitDays(30).deleteLine(node1).up()).violations, []);
@@ -366,18 +366,18 @@ describe("14. one `up` is enough, and it does what its plan shows", () => {
     if (!stack.cluster.inventoryGroup("etcd").includes(m3)) assert.match(plan, /\[etcd\]/);
   });
 
-  async function replacementGivenUp(): Promise<{ stack: Stack; run: Run }> {
+  async function abandonedReplacement(): Promise<{ stack: Stack; run: Run }> {
     const stack = await adopted();
     await quickUp(loseAndAcknowledge(stack, m3), failAt("restore-node"));
     return { stack, run: await stack.deleteLine(m3).up() };
   }
 
   it("after an abandoned replacement, the retirement's plan has no step of the return", async () => {
-    assert.doesNotMatch(oneLineOf((await replacementGivenUp()).run.plan), /go on .*(?:wait until the Node|master-3)/);
+    assert.doesNotMatch(oneLineOf((await abandonedReplacement()).run.plan), /go on .*(?:wait until the Node|master-3)/);
   });
 
   it("after an abandoned replacement, the master can be brought back in one run", async () => {
-    assertSuccess(await (await replacementGivenUp()).stack.putLine(m3).up());
+    assertSuccess(await (await abandonedReplacement()).stack.putLine(m3).up());
   });
 });
 

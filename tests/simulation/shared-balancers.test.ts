@@ -17,7 +17,7 @@ import {
   quickUp,
   refusalOfUp,
   startedOn,
-  textsOfSite,
+  filesOfSite,
 } from "./support.ts";
 
 const [first, other, shared, infra] = [masterName(0), masterName(2), masterName(3), site.infra(0).name];
@@ -201,9 +201,9 @@ describe("haproxy on a node", () => {
   it("a line that moves from nodes to loadBalancers retires nothing", async () => {
     const stack = installed().deleteLine(infra, "loadBalancers");
     await quickUp(stack);
-    const before = textsOfSite(stack.cluster);
+    const before = filesOfSite(stack.cluster);
     await assertNoAction(stack.deleteLine(infra).putLine(infra, {}, "loadBalancers"));
-    assert.deepEqual(textsOfSite(stack.cluster), before);
+    assert.deepEqual(filesOfSite(stack.cluster), before);
   });
 
   it("deleting the node's line retires it only if the host was already declared in both lists", () => {

@@ -51,7 +51,7 @@ export const kindsInOrder = (steps: readonly Step[]): string[] =>
 export const startedOn = (machine: Machine): string[] => components.filter((name) => isStarted(machine, name)).sort();
 
 /** Returns all files by `host:path`, and the inventory. `except` omits a host, or a single `host:path`. */
-export function textsOfSite({ machines, inventory }: Cluster, ...except: readonly string[]): Record<string, string> {
+export function filesOfSite({ machines, inventory }: Cluster, ...except: readonly string[]): Record<string, string> {
   const files = machines
     .filter(({ name }) => !except.includes(name))
     .flatMap(({ name, files: all }) =>
@@ -62,17 +62,17 @@ export function textsOfSite({ machines, inventory }: Cluster, ...except: readonl
 
 /**
  * Kills the stack's next `up` before each of its steps in turn, each time on a copy of the stack.
- * @param then called after each kill, with the killed run and an uninterrupted run
+ * @param afterKill called after each kill, with the killed run and an uninterrupted run
  */
 export async function afterEachKill(
   start: Stack,
-  then: (stack: Stack, killed: Run, whole: Run) => Promise<void>,
+  afterKill: (stack: Stack, killed: Run, uninterrupted: Run) => Promise<void>,
 ): Promise<void> {
-  const whole = await quickUp(start.copy());
-  for (const at of sampleOf([...whole.steps.keys()])) {
+  const uninterrupted = await quickUp(start.copy());
+  for (const at of sampleOf([...uninterrupted.steps.keys()])) {
     const stack = start.copy();
-    await then(stack, await quickUp(stack, killAt(at)), whole).catch((cause: unknown) => {
-      throw new Error(`after a kill before step ${at}, ${whole.steps[at]?.do ?? ""}`, { cause });
+    await afterKill(stack, await quickUp(stack, killAt(at)), uninterrupted).catch((cause: unknown) => {
+      throw new Error(`after a kill before step ${at}, ${uninterrupted.steps[at]?.do ?? ""}`, { cause });
     });
   }
 }

@@ -8,12 +8,12 @@ import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { buildLab } from "../../lab/build.ts";
-import { askLabApi } from "../../lab/cluster-api.ts";
+import { requestLabApi } from "../../lab/cluster-api.ts";
 import { qualifiedName, workFolder, workerHosts } from "../../lab/cluster.ts";
 import { removeLab } from "../../lab/lab.ts";
 import { hasAddedNodes } from "../../lab/nodes.ts";
 import { labHostsSoFar, stackFiles } from "../../lab/stack.ts";
-import { transcriptIn } from "../../providers/remote/record/transcript.ts";
+import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
 import { Failed } from "../../tools/command.ts";
 import { main, withProgress } from "../../tools/say.ts";
 import { prepareOnLab, withAdoptedLab } from "../lab/operations.ts";
@@ -36,7 +36,7 @@ interface NodeList {
 
 async function collectIdentities(): Promise<Record<string, RecordedIdentity>> {
   const members = await memberIdsByHost("master-0");
-  const { items } = await askLabApi<NodeList>("GET", "/api/v1/nodes");
+  const { items } = await requestLabApi<NodeList>("GET", "/api/v1/nodes");
   const identities: Record<string, RecordedIdentity> = {};
   for (const host of Object.keys({ ...labHostsSoFar(), ...(hasAddedNodes() && workerHosts) })) {
     const created = items.find(({ metadata }) => metadata.name === qualifiedName(host))?.metadata.creationTimestamp;
@@ -58,7 +58,7 @@ async function collectRecording(stack: TestStack, project: string): Promise<Reco
   return {
     state: read(join(workFolder, "state-released/.pulumi/stacks/openshift-masters/released.json")),
     config: read(stack.config),
-    transcript: read(transcriptIn(stackFiles.archive)),
+    transcript: read(transcriptPathIn(stackFiles.archive)),
     inventory: read(stackFiles.inventory),
     identities: await collectIdentities(),
   };

@@ -18,7 +18,7 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join, relative } from "node:path";
 
 /** Returns the path of a tool, skipping the shims of version managers, or undefined if it is not installed. */
-export const real = (name: string): string | undefined =>
+export const findTool = (name: string): string | undefined =>
   (process.env["PATH"] ?? "")
     .split(delimiter)
     .filter((folder) => !folder.endsWith("/shims"))
@@ -29,23 +29,23 @@ const tools =
   "sh base64 cut tr tail head sort grep awk sed stat readlink date timeout cat ls hostname sleep env rm mv".split(" ");
 
 /** The installed shells that a host may have as sh: dash, and bash as on RHEL. */
-export const shells = ["dash", "bash"].filter((name) => real(name) !== undefined);
+export const shells = ["dash", "bash"].filter((name) => findTool(name) !== undefined);
 
-export interface Answer {
+export interface FakeHostResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export class PlayedHost {
+export class FakeShellHost {
   readonly folder = mkdtempSync(join(tmpdir(), "played-host-"));
   readonly #bin = join(this.folder, "bin");
 
   /** @param extraTools real tools to add to the basic ones, such as `bash`, `python3` or `socat` */
-  constructor(more: readonly string[] = []) {
+  constructor(extraTools: readonly string[] = []) {
     mkdirSync(this.#bin);
-    for (const name of [...tools, ...more]) {
-      const path = real(name);
+    for (const name of [...tools, ...extraTools]) {
+      const path = findTool(name);
       if (path !== undefined) symlinkSync(path, join(this.#bin, name));
     }
   }
@@ -55,12 +55,12 @@ export class PlayedHost {
   }
   /** Writes a file, and creates its parent folders. */
   file(path: string, text: string): string {
-    const whole = path.startsWith("/") ? path : this.at(path);
-    mkdirSync(dirname(whole), { recursive: true });
+    const fullPath = path.startsWith("/") ? path : this.at(path);
+    mkdirSync(dirname(fullPath), { recursive: true });
     // The path may be a link to a real tool, which must not be overwritten.
-    rmSync(whole, { force: true });
-    writeFileSync(whole, text);
-    return whole;
+    rmSync(fullPath, { force: true });
+    writeFileSync(fullPath, text);
+    return fullPath;
   }
   read(path: string): string {
     return existsSync(this.at(path)) ? readFileSync(this.at(path), "utf8") : "";
@@ -76,16 +76,16 @@ export class PlayedHost {
    * Installs a fake systemctl. `systemctl show` prints the given properties, such as `ActiveState`. Any other command
    * is logged to the file `told`, and runs the shell code `onCommand`.
    */
-  unit(shows: Readonly<Record<string, string>>, does = ":"): void {
+  unit(properties: Readonly<Record<string, string>>, onCommand = ":"): void {
     this.file(
       "unit",
-      Object.entries(shows)
+      Object.entries(properties)
         .map((pair) => `${pair.join("=")}\n`)
         .join(""),
     );
     this.fake(
       "systemctl",
-      `if [ "$1" != show ]; then echo "$*" >>"$HERE/told"; ${does}; exit; fi
+      `if [ "$1" != show ]; then echo "$*" >>"$HERE/told"; ${onCommand}; exit; fi
 while [ $# -gt 0 ]; do [ "$1" != -p ] || { shift; grep "^$1=" "$HERE/unit"; }; shift; done`,
     );
   }
@@ -94,12 +94,12 @@ while [ $# -gt 0 ]; do [ "$1" != -p ] || { shift; grep "^$1=" "$HERE/unit"; }; s
    * Installs a fake `date` and `sleep`. Time advances only in `sleep`, rounded up to whole seconds. Each sleep runs the
    * shell code `onSleep`, in which `$now` is the number of seconds since the start.
    */
-  clock(every = ":"): void {
+  clock(onSleep = ":"): void {
     this.file("clock", "0");
     this.fake("date", 'echo $((1700000000 + $(cat "$HERE/clock")))');
     this.fake(
       "sleep",
-      `case $1 in *.*) set -- $((\${1%.*} + 1)) ;; esac; now=$(($(cat "$HERE/clock") + $1)); echo $now >"$HERE/clock"; ${every}`,
+      `case $1 in *.*) set -- $((\${1%.*} + 1)) ;; esac; now=$(($(cat "$HERE/clock") + $1)); echo $now >"$HERE/clock"; ${onSleep}`,
     );
   }
   /**
@@ -137,8 +137,8 @@ case $order in ${answers}
   }
 
   /** Runs a script as the SSH transport does: with sh, LC_ALL=C and no standard input. */
-  run(script: string, shell = "dash"): Promise<Answer> {
-    const child = spawn(real(shell) ?? shell, ["-c", script], {
+  run(script: string, shell = "dash"): Promise<FakeHostResult> {
+    const child = spawn(findTool(shell) ?? shell, ["-c", script], {
       argv0: "sh",
       env: { PATH: this.#bin, LC_ALL: "C", HERE: this.folder },
       stdio: ["ignore", "pipe", "pipe"],
@@ -159,5 +159,5 @@ case $order in ${answers}
 }
 
 /** Returns the syntax errors that the shell finds in the script, or an empty string. */
-export const syntaxOf = (script: string, shell: string): string =>
-  spawnSync(real(shell) ?? shell, ["-n", "-c", script], { encoding: "utf8", argv0: "sh" }).stderr;
+export const syntaxErrorsOf = (script: string, shell: string): string =>
+  spawnSync(findTool(shell) ?? shell, ["-n", "-c", script], { encoding: "utf8", argv0: "sh" }).stderr;

@@ -5,7 +5,7 @@
 import type { CapacityNode, CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { Pdb } from "../../providers/cluster/api/disruption-budgets.ts";
 import { noVolumes } from "../../providers/cluster/api/volumes.ts";
-import { masterFacts, nodeFacts } from "../../providers/cluster/master/facts.ts";
+import { parseMasterFacts, parseNodeFacts } from "../../providers/cluster/master/facts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import type { HostAddresses } from "../../providers/formats/facts.ts";
@@ -15,12 +15,12 @@ import {
   inventoryOfFile,
   inventoryText,
   nodeParts,
-  probed,
+  probeOutput,
   runningService,
-  swap,
+  replaceOrThrow,
   withBalancer,
   withCluster,
-  withMasterConfig,
+  withHaproxyConfig,
 } from "./world.ts";
 
 export const workerAddresses: HostAddresses = Object.fromEntries(
@@ -29,17 +29,21 @@ export const workerAddresses: HostAddresses = Object.fromEntries(
 
 const roleOf = (name: string): Map<string, string> => new Map([["role", name.replace(/-\d+$/, "")]]);
 
-export const roomNode = (name: string, more: Partial<CapacityNode> = {}): CapacityNode => ({
+export const capacityNodeOf = (name: string, overrides: Partial<CapacityNode> = {}): CapacityNode => ({
   name,
   labels: new Map([...roleOf(name), ["host", name]]),
   taints: [],
   offers: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
   takesPods: true,
-  ...more,
+  ...overrides,
 });
 
 /** A ready pod of an application, which may run on any node with the same role as its current node. */
-export const roomPod = (application: string, node: string, more: Partial<CapacityPod> = {}): CapacityPod => ({
+export const capacityPodOf = (
+  application: string,
+  node: string,
+  overrides: Partial<CapacityPod> = {},
+): CapacityPod => ({
   namespace: "demo",
   name: `${application}-${node}`,
   owner: "ReplicationController",
@@ -61,20 +65,20 @@ export const roomPod = (application: string, node: string, more: Partial<Capacit
   created: 0,
   volumes: noVolumes,
   pinned: false,
-  ...more,
+  ...overrides,
 });
 
-export const routerPod = (node: string, more: Partial<CapacityPod> = {}): CapacityPod =>
-  roomPod("router-1", node, {
+export const routerPod = (node: string, overrides: Partial<CapacityPod> = {}): CapacityPod =>
+  capacityPodOf("router-1", node, {
     namespace: "default",
     labels: new Map([["router", "router"]]),
     config: "router",
     hostPorts: ["80/TCP", "443/TCP"],
     selector: roleOf("infra-0"),
-    ...more,
+    ...overrides,
   });
 
-export const budgetOf = (application: string, allowed: number): Pdb => ({
+export const pdbOf = (application: string, allowed: number): Pdb => ({
   namespace: "demo",
   name: application,
   allowed,
@@ -89,15 +93,17 @@ export const budgetOf = (application: string, allowed: number): Pdb => ({
 /** Puts these pods and PDBs into all facts of the world that list pods or PDBs. */
 export function withWorkloads(world: World, pods: readonly CapacityPod[], budgets: readonly Pdb[] = []): World {
   const names = Object.keys(workerAddresses);
-  const on = mapValues(workerAddresses, (_address, name) => pods.filter(({ node }) => node === name));
-  const labelled = (some: readonly CapacityPod[]) =>
-    new Map(some.map(({ namespace, name, labels, ending }) => [`${namespace}/${name}`, { labels, ending }]));
+  const podsByNode = mapValues(workerAddresses, (_address, name) => pods.filter(({ node }) => node === name));
+  const labelsByPod = (nodePods: readonly CapacityPod[]) =>
+    new Map(nodePods.map(({ namespace, name, labels, ending }) => [`${namespace}/${name}`, { labels, ending }]));
   return {
     ...withCluster(world, {
-      pods: mapValues(on, (some) => some.map((pod) => ({ ...pod, uid: pod.name, localData: false, phase: "Running" }))),
+      pods: mapValues(podsByNode, (nodePods) =>
+        nodePods.map((pod) => ({ ...pod, uid: pod.name, localData: false, phase: "Running" })),
+      ),
     }),
-    budgets: { budgets, pods: new Map(Object.entries(mapValues(on, labelled))) },
-    room: { nodes: names.map((name) => roomNode(name)), pods, volumes: [], services: [] },
+    budgets: { budgets, pods: new Map(Object.entries(mapValues(podsByNode, labelsByPod))) },
+    room: { nodes: names.map((name) => capacityNodeOf(name)), pods, volumes: [], services: [] },
   };
 }
 
@@ -112,16 +118,16 @@ const routerPools = ["router80", "router443"].map((backend) => ({
 export function worldWithWorkers(): World {
   const base = healthyWorld(4);
   const answers = mapValues(workerAddresses, (_address, name) =>
-    probed({ ...nodeParts(name, 4), "service:origin-node": runningService }),
+    probeOutput({ ...nodeParts(name, 4), "service:origin-node": runningService }),
   );
-  const nodes = mapValues(answers, nodeFacts);
+  const nodes = mapValues(answers, parseNodeFacts);
   const names = Object.keys(workerAddresses);
-  const inventory = swap(inventoryText(4), "[nodes]\n", `[nodes]\n${names.join("\n")}\n`);
+  const inventory = replaceOrThrow(inventoryText(4), "[nodes]\n", `[nodes]\n${names.join("\n")}\n`);
   const world = withCluster(
     {
       ...base,
       nodes,
-      hosts: { ...base.hosts, ...mapValues(answers, masterFacts) },
+      hosts: { ...base.hosts, ...mapValues(answers, parseMasterFacts) },
       inventory: inventoryOfFile("/srv/stack/hosts", `${inventory}\n[routers]\ninfra-0\ninfra-1\n`),
     },
     (cluster) => ({
@@ -146,14 +152,18 @@ export function worldWithWorkers(): World {
     return `\nbackend ${backend}\n${lines.join("")}`;
   });
   const balanced = Object.keys(balancerAddresses).reduce(
-    (now, name) =>
+    (current, name) =>
       withBalancer(
-        withMasterConfig(now, name, (text) => text + pools.join("")),
+        withHaproxyConfig(current, name, (text) => text + pools.join("")),
         name,
         ({ stats = [] }) => ({ stats: [...stats, ...routerPools.flatMap(({ servers }) => servers)] }),
       ),
     world,
   );
-  const applications = [roomPod("web", "node-1"), roomPod("web", "node-2"), roomPod("mail", "node-3")];
-  return withWorkloads(balanced, [routerPod("infra-0"), routerPod("infra-1"), ...applications], [budgetOf("web", 1)]);
+  const applications = [
+    capacityPodOf("web", "node-1"),
+    capacityPodOf("web", "node-2"),
+    capacityPodOf("mail", "node-3"),
+  ];
+  return withWorkloads(balanced, [routerPod("infra-0"), routerPod("infra-1"), ...applications], [pdbOf("web", 1)]);
 }

@@ -8,8 +8,8 @@ import type { PreflightResult } from "../../providers/engine/model/check-result.
 import { Refusal, missingRisks, refusalTexts } from "../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 
-type InTexts<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
-export type JudgementInTexts<Told = PreflightResult> = { readonly [Key in keyof Told]: InTexts<Told[Key]> };
+type WithMessages<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
+export type ResultWithMessages<Told = PreflightResult> = { readonly [Key in keyof Told]: WithMessages<Told[Key]> };
 
 /** Two refusals must count as the same exactly if their texts are equal. */
 const isSameAs = Reflect.get(Refusal.prototype, "isSameAs");
@@ -33,7 +33,7 @@ const risksIn = (text: string): Set<string> =>
   );
 
 /** Asserts that each refusal has the risks in its message, and that only equal messages share a code and subject. */
-export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
+export function checkedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
   for (const [at, refusal] of refusals.entries()) {
     assert.deepEqual(missingRisks([refusal]), [...risksIn(refusal.message)], refusal.message);
     for (const other of refusals.slice(0, at)) checkedIsSameAs.call(other, refusal);
@@ -42,21 +42,21 @@ export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[]
 }
 
 /** Converts the result of all checks, or of a single check. */
-export function inTexts<Told extends Partial<PreflightResult>>(reported: Told): JudgementInTexts<Told> {
+export function withRefusalMessages<Told extends Partial<PreflightResult>>(reported: Told): ResultWithMessages<Told> {
   const { refusals, passing } = reported;
-  provedRefusals([...(refusals ?? []), ...(passing ?? [])]);
+  checkedRefusals([...(refusals ?? []), ...(passing ?? [])]);
   return {
     ...reported,
     ...(refusals && { refusals: refusalTexts(refusals) }),
     ...(passing && { passing: refusalTexts(passing) }),
-  } as JudgementInTexts<Told>;
+  } as ResultWithMessages<Told>;
 }
 
 /** Preflight drops duplicates from its result, so their comparisons are checked while it runs. */
-export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): JudgementInTexts {
+export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): ResultWithMessages {
   Refusal.prototype.isSameAs = checkedIsSameAs;
   try {
-    return inTexts(runPreflightChecks(...args));
+    return withRefusalMessages(runPreflightChecks(...args));
   } finally {
     // Other test files share this process.
     Refusal.prototype.isSameAs = isSameAs;
@@ -64,9 +64,9 @@ export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): 
 }
 
 /** Creates refusals with these messages and an arbitrary code. */
-export const refusalsSaying = (...texts: readonly string[]): Refusal[] =>
+export const refusalsWithMessages = (...texts: readonly string[]): Refusal[] =>
   texts.map((text) => new Refusal("change-refused", text, { about: text }));
 
 /** Returns the end of a refusal's message, which points to this section of the manual. */
-export const manualEnd = (section?: string): string =>
+export const manualReference = (section?: string): string =>
   `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/refusals.md")}`;

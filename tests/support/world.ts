@@ -4,22 +4,22 @@
  * returns the facts after a step.
  */
 import { createHash } from "node:crypto";
-import { budgetFacts } from "../../providers/cluster/api/disruption-budgets.ts";
-import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/facts.ts";
+import { parsePdbFacts } from "../../providers/cluster/api/disruption-budgets.ts";
+import { type ClusterFacts, parseClusterFacts } from "../../providers/cluster/api/facts.ts";
 import type { ArchivedCa } from "../../providers/cluster/archive/archived-ca.ts";
-import { type BalancerFacts, balancerFacts } from "../../providers/cluster/haproxy/facts.ts";
+import { type BalancerFacts, parseBalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
   inventoryFiles,
 } from "../../providers/cluster/inventory/facts.ts";
 import {
-  type AuthorityFacts,
+  type CaFacts,
   type EtcdFacts,
   type MasterFacts,
   type NodeFacts,
-  masterFacts,
-  nodeFacts,
+  parseMasterFacts,
+  parseNodeFacts,
 } from "../../providers/cluster/master/facts.ts";
 import { withLeaving, withStaying } from "../../providers/engine/model/change-edits.ts";
 import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
@@ -43,26 +43,24 @@ import { jsonPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts
  * One part of a probe's output: the text of a `part` or `file`, the output and exit code of a `checked` part, or a
  * state such as `absent`.
  */
-export type Given = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
+export type FakePart = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
 
 const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
 /** Encodes parts as a probe's output, exactly as `framed-output.ts` does. */
-export function probed(parts: Readonly<Record<string, Given>>): string {
-  const frames = Object.entries(parts).map(([name, given]) => frameOf(name, given));
+export function probeOutput(parts: Readonly<Record<string, FakePart>>): string {
+  const frames = Object.entries(parts).map(([name, part]) => frameOf(name, part));
   return `\n${btoa(`${mark}\n${frames.join("")}\n${mark} end`)}\n`;
 }
 /** Returns one character for each byte, as `btoa` requires. */
-const asBytes = (given: string | Buffer): string =>
-  typeof given === "string" && Buffer.byteLength(given) === given.length
-    ? given
-    : Buffer.from(given).toString("latin1");
-function frameOf(name: string, given: Given): string {
+const asBytes = (part: string | Buffer): string =>
+  typeof part === "string" && Buffer.byteLength(part) === part.length ? part : Buffer.from(part).toString("latin1");
+function frameOf(name: string, part: FakePart): string {
   const head = (state: string): string => asBytes(`\n${mark} ${name} ${state}\n`);
-  if (typeof given === "string" || Buffer.isBuffer(given)) return head("0") + asBytes(given);
-  return "state" in given ? head(given.state) : `${head("checked")}${asBytes(given[0])}::${given[1]}\n`;
+  if (typeof part === "string" || Buffer.isBuffer(part)) return head("0") + asBytes(part);
+  return "state" in part ? head(part.state) : `${head("checked")}${asBytes(part[0])}::${part[1]}\n`;
 }
 /** Decodes a probe's output, so that a test can search it. */
-export const printedProbe = (stdout: string): string =>
+export const decodeProbeOutput = (stdout: string): string =>
   Buffer.from(stdout.trim().split("\n").at(-1) ?? "", "base64").toString();
 
 export const master = (n: number): string => `master-${n}.example.com`;
@@ -287,7 +285,7 @@ export const sha256OfText = (text: string): string => createHash("sha256").updat
 /** The SHA-256 hashes of the two ca.crt files. */
 export const ca = { openshift: sha256OfText("openshift-signer"), etcd: sha256OfText("etcd-signer") };
 /** Returns the facts of a complete copy of the cluster's own CA. `path` is its serial file. */
-export function authorityFactsAt(path: string, serial: string, over: Partial<AuthorityFacts> = {}): AuthorityFacts {
+export function caFactsAt(path: string, serial: string, overrides: Partial<CaFacts> = {}): CaFacts {
   const isEtcd = path.endsWith("/ca/serial");
   return {
     path,
@@ -295,15 +293,12 @@ export function authorityFactsAt(path: string, serial: string, over: Partial<Aut
     certificate: [isEtcd ? ca.etcd : ca.openshift],
     key: true,
     digest: sha256OfText(isEtcd ? `the tree of ${serial}` : serial),
-    ...over,
+    ...overrides,
   };
 }
 
 /** Returns a local archive that contains these CAs. */
-export const archivedAuthorityOf = (
-  places: readonly AuthorityFacts[],
-  takenAt = "2026-11-20T10:00:00.000Z",
-): ArchivedCa => ({
+export const archivedCaOf = (places: readonly CaFacts[], takenAt = "2026-11-20T10:00:00.000Z"): ArchivedCa => ({
   archive: `/srv/backups/${takenAt.slice(0, 10)}.tar.gz`,
   sha256: sha256OfText(takenAt),
   bytes: 1000,
@@ -312,7 +307,7 @@ export const archivedAuthorityOf = (
 });
 
 /** Every part of `masterProbe` for a healthy master. */
-export const masterParts = (n: number, count: number, leader = 0): Record<string, Given> => ({
+export const masterParts = (n: number, count: number, leader = 0): Record<string, FakePart> => ({
   hostname: `${master(n)}\n`,
   "machine-id": `${machineId(master(n))}\n`,
   time: `${probedAt}\n`,
@@ -364,7 +359,7 @@ const statsText = (count: number): string =>
   ].join("\n");
 
 /** Every part of `balancerProbe` for a healthy haproxy. The stats socket of lb-1 has the admin level, as in the lab. */
-export const balancerParts = (name: string, count: number): Record<string, Given> => ({
+export const balancerParts = (name: string, count: number): Record<string, FakePart> => ({
   hostname: `${name}\n`,
   "machine-id": `${machineId(name)}\n`,
   time: `${probedAt}\n`,
@@ -390,7 +385,7 @@ export const balancerParts = (name: string, count: number): Record<string, Given
 });
 
 /** Every part of `nodeProbe` for a healthy application node. */
-export const nodeParts = (name: string, count: number): Record<string, Given> => ({
+export const nodeParts = (name: string, count: number): Record<string, FakePart> => ({
   hostname: `${name}\n`,
   "machine-id": `${machineId(name)}\n`,
   time: `${probedAt}\n`,
@@ -405,7 +400,7 @@ const nodeRow = (name: string, address: string, fields: Readonly<Record<string, 
 const masterNodeFields = { created: "2023-11-01T10:00:00Z", label: ["node-role.kubernetes.io/master true", "zone a"] };
 
 /** Every part of `clusterProbe`, with the pods of the hosts that leave. */
-export const clusterParts = (count: number, leaving: readonly string[]): Record<string, Given> => ({
+export const clusterParts = (count: number, leaving: readonly string[]): Record<string, FakePart> => ({
   nodes: rowsPart(
     ...numbers(count).map((m) => nodeRow(master(m), masterAddress(m), masterNodeFields)),
     ...Object.entries(nodeAddresses).map(([name, address]) => nodeRow(name, address, { label: "zone a" })),
@@ -424,10 +419,10 @@ export const clusterParts = (count: number, leaving: readonly string[]): Record<
     rowOf({ name: "extension-apiserver-authentication" }),
   ),
   leases: ['error: the server doesn\'t have a resource type "leases"\n', 1],
-  ...Object.fromEntries(leaving.map((name): [string, Given] => [`pods:${name}`, podsPart(name)])),
+  ...Object.fromEntries(leaving.map((name): [string, FakePart] => [`pods:${name}`, podsPart(name)])),
 });
 /** A static pod, a DaemonSet's pod, a finished pod, and a pod that a drain has to evict. */
-const podsPart = (name: string): Given =>
+const podsPart = (name: string): FakePart =>
   rowsPart(
     podRowOf(`kube-system/master-api-${name}`, "", { mirror: "5b1d9a", uid: "5b1d9a" }),
     podRowOf("openshift-sdn/sdn-x7k2p", "DaemonSet sdn", { uid: "7c0e11" }),
@@ -454,26 +449,26 @@ export const inventoryOfFile = (
 export function healthyWorld(count: number, leaving: readonly string[] = [], leader = 0): World {
   return {
     hosts: Object.fromEntries(
-      numbers(count).map((n) => [master(n), masterFacts(probed(masterParts(n, count, leader)))]),
+      numbers(count).map((n) => [master(n), parseMasterFacts(probeOutput(masterParts(n, count, leader)))]),
     ),
     balancers: Object.fromEntries(
       Object.keys(balancerAddresses).map((name) => [
         name,
-        balancerFacts(probed(balancerParts(name, count)), "/etc/haproxy/haproxy.cfg"),
+        parseBalancerFacts(probeOutput(balancerParts(name, count)), "/etc/haproxy/haproxy.cfg"),
       ]),
     ),
     nodes: Object.fromEntries(
-      Object.keys(nodeAddresses).map((name) => [name, nodeFacts(probed(nodeParts(name, count)))]),
+      Object.keys(nodeAddresses).map((name) => [name, parseNodeFacts(probeOutput(nodeParts(name, count)))]),
     ),
     inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(count)),
-    cluster: clusterFacts(probed(clusterParts(count, leaving))),
+    cluster: parseClusterFacts(probeOutput(clusterParts(count, leaving))),
     local: { freeForArchive: 10 * 2 ** 30, keyFlaw: undefined },
-    budgets: budgetFacts(probed(budgetParts(leaving)), leaving),
+    budgets: parsePdbFacts(probeOutput(pdbParts(leaving)), leaving),
   };
 }
 
-/** Every part of `budgetProbe`. The only pod that must be evicted has a PDB that allows the eviction. */
-export const budgetParts = (leaving: readonly string[]): Record<string, Given> => ({
+/** Every part of `pdbProbe`. The only pod that must be evicted has a PDB that allows the eviction. */
+export const pdbParts = (leaving: readonly string[]): Record<string, FakePart> => ({
   budgets: jsonPart({
     items: [
       {
@@ -485,7 +480,7 @@ export const budgetParts = (leaving: readonly string[]): Record<string, Given> =
     ],
   }),
   ...Object.fromEntries(
-    leaving.map((name): [string, Given] => [
+    leaving.map((name): [string, FakePart] => [
       `pods:${name}`,
       rowsPart(
         rowOf({ namespace: "default", name: "build-1-build", label: "openshift.io/build.name build-1" }),
@@ -572,7 +567,7 @@ export const withFile = (world: World, name: string, key: FileKey, edit: (text: 
     return { files: { ...facts.files, [key]: fileFactsOf(file.path, edit(file.text)) } };
   });
 /** Changes the text of a load balancer's file. */
-export const withMasterConfig = (world: World, name: string, edit: (text: string) => string): World =>
+export const withHaproxyConfig = (world: World, name: string, edit: (text: string) => string): World =>
   withBalancer(world, name, ({ config }) => ({
     config: new HaproxyConfig(
       config.files.map((file, n) => (n === 0 ? fileFactsOf(file.path, edit(file.text)) : file)),
@@ -580,12 +575,12 @@ export const withMasterConfig = (world: World, name: string, edit: (text: string
   }));
 
 /** Replaces a substring, and throws if it is missing. */
-export function swap(text: string, from: string, to: string): string {
+export function replaceOrThrow(text: string, from: string, to: string): string {
   if (!text.includes(from)) throw new Error(`"${from}" is not in the text`);
   return text.replace(from, to);
 }
 
-function written(world: World, host: string, edit: FileReplacement): World {
+function withWrittenFile(world: World, host: string, edit: FileReplacement): World {
   const file = fileFactsOf(edit.before.path, edit.after);
   if (host in world.nodes)
     return withNode(world, host, ({ flanneld }) => ({
@@ -610,20 +605,20 @@ function written(world: World, host: string, edit: FileReplacement): World {
   });
 }
 
-function rewritten(world: World, { before, after: text }: FileReplacement): World {
+function withEditedInventory(world: World, { before, after: text }: FileReplacement): World {
   if (!isReachable(world.inventory)) throw new Error("the inventory cannot be reached");
-  const now = (file: InventoryFileFacts): InventoryFileFacts =>
+  const current = (file: InventoryFileFacts): InventoryFileFacts =>
     file.path === before.path
       ? { ...file, ...fileFactsOf(file.path, text), former: [before, ...(file.former ?? [])] }
       : file;
-  const texts = new InventoryTexts(inventoryFiles(world.inventory).map(now));
+  const texts = new InventoryTexts(inventoryFiles(world.inventory).map(current));
   return { ...world, inventory: { ...world.inventory, texts } };
 }
 
-const led = (world: World, leaderId: string): World =>
+const withEtcdLeader = (world: World, leaderId: string): World =>
   withEtcd(world, ({ status }) => ({ status: status && { ...status, leaderId } }));
 
-const withEtcdOff = (world: World, host: string): World =>
+const withEtcdStopped = (world: World, host: string): World =>
   withMaster(world, host, ({ pods, disabledPods, listeners, etcdService }) => ({
     ...(etcdService
       ? { etcdService: { ...etcdService, active: false, enabled: false } }
@@ -653,16 +648,16 @@ export function worldAfter(world: World, step: Step): World {
       return withMaster(world, step.host, ({ authority }) => ({
         authority: [
           ...authority.filter((authority) => authority.path !== path),
-          authorityFactsAt(path, step.serial, { digest: step.digest }),
+          caFactsAt(path, step.serial, { digest: step.digest }),
         ],
       }));
     }
     case "take-signer":
       return withMaster(world, step.host, ({ signers }) => ({ signers: [...signers, step.folder] }));
     case "edit":
-      return written(world, step.host, step.edit);
+      return withWrittenFile(world, step.host, step.edit);
     case "balance": {
-      const edited = step.edits.reduce((now, edit) => written(now, step.host, edit), world);
+      const edited = step.edits.reduce((current, edit) => withWrittenFile(current, step.host, edit), world);
       return withBalancer(edited, step.host, ({ config, stats }) => {
         const servers = serverEntries(config);
         return {
@@ -715,11 +710,11 @@ export function worldAfter(world: World, step: Step): World {
         : off;
     }
     case "move-leader":
-      return led(world, step.to);
+      return withEtcdLeader(world, step.to);
     case "stop-leader":
-      return led(withEtcdOff(world, step.host), etcdMemberIds.find((id) => id !== step.member) ?? "");
+      return withEtcdLeader(withEtcdStopped(world, step.host), etcdMemberIds.find((id) => id !== step.member) ?? "");
     case "stop-etcd-service":
-      return withEtcdOff(world, step.host);
+      return withEtcdStopped(world, step.host);
     case "set-aside-data":
       return withMaster(world, step.host, { etcdData: false });
     case "remove-member":
@@ -756,7 +751,7 @@ export function worldAfter(world: World, step: Step): World {
       return { ...world, inventory: { ...inventory, hostVars: left } };
     }
     case "edit-inventory":
-      return rewritten(world, step.edit);
+      return withEditedInventory(world, step.edit);
     default:
       throw new Error(`${step.do} is not a step of a master's retirement`);
   }

@@ -17,9 +17,9 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
-import { deafPort } from "../../lab/ports.ts";
+import { reserveClosedPort } from "../../lab/ports.ts";
 import { runTogether } from "../../tools/command.ts";
-import { type NetworkLimits, downloadRelease, requireAnswer } from "../../tools/download.ts";
+import { type NetworkLimits, downloadRelease, requireReachable } from "../../tools/download.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "download-test-"));
 const cacheBefore = process.env["XDG_CACHE_HOME"];
@@ -56,7 +56,7 @@ const release = () => ({
   files,
 });
 /** These limits are so high that even a busy machine does not reach them. */
-const patient: NetworkLimits = { answer: 300, window: 300, bytes: 1 };
+const highLimits: NetworkLimits = { answer: 300, window: 300, bytes: 1 };
 
 const leavesNothing = async (limits: NetworkLimits, message: RegExp, change = {}) => {
   await assert.rejects(downloadRelease({ ...release(), ...change }, target, limits), { name: "Failed", message });
@@ -66,7 +66,7 @@ const leavesNothing = async (limits: NetworkLimits, message: RegExp, change = {}
 
 test("extracts only the requested files, complete and executable", async () => {
   answer = (_, response) => response.end(archive);
-  await downloadRelease(release(), target, patient);
+  await downloadRelease(release(), target, highLimits);
   assert.deepEqual(readdirSync(target).sort(), ["kubectl", "kubelet"]);
   assert.equal(readFileSync(join(target, "kubelet"), "utf8"), "#!/bin/sh\necho kubelet\n");
   assert.equal(statSync(join(target, "kubelet")).mode & 0o777, 0o755);
@@ -79,25 +79,25 @@ test("downloads only once, even for two concurrent calls", async () => {
     asked += 1;
     response.end(archive);
   };
-  await Promise.all([downloadRelease(release(), target, patient), downloadRelease(release(), target, patient)]);
+  await Promise.all([downloadRelease(release(), target, highLimits), downloadRelease(release(), target, highLimits)]);
   assert.equal(asked, 1);
 });
 
 test("follows a redirect", async () => {
   answer = ({ url }, response) =>
     url === "/elsewhere" ? response.end(archive) : response.writeHead(302, { location: "/elsewhere" }).end();
-  await downloadRelease(release(), target, patient);
+  await downloadRelease(release(), target, highLimits);
   assert.deepEqual(readdirSync(target).sort(), ["kubectl", "kubelet"]);
 });
 
 test("does not unpack an archive with the wrong hash", async () => {
   answer = (_, response) => response.end(Buffer.concat([archive, Buffer.from("x")]));
-  await leavesNothing(patient, /is not what its release notes say: sha512 [0-9a-f]{128}, not [0-9a-f]{128}$/);
+  await leavesNothing(highLimits, /is not what its release notes say: sha512 [0-9a-f]{128}, not [0-9a-f]{128}$/);
 });
 
 test("refuses an archive that lacks a requested file", async () => {
   answer = (_, response) => response.end(archive);
-  await leavesNothing(patient, /^unpacking http.* failed with exit 2/, { files: [...files, "kubernetes/none"] });
+  await leavesNothing(highLimits, /^unpacking http.* failed with exit 2/, { files: [...files, "kubernetes/none"] });
 });
 
 test("fails on a truncated response", async () => {
@@ -105,23 +105,23 @@ test("fails on a truncated response", async () => {
     response.writeHead(200, { "content-length": archive.length });
     response.write(archive.subarray(0, archive.length / 2), () => response.destroy());
   };
-  await leavesNothing(patient, /cannot be downloaded: /);
+  await leavesNothing(highLimits, /cannot be downloaded: /);
 });
 
 test("fails on an HTTP error", async () => {
   answer = (_, response) => response.writeHead(503).end("not now");
-  await leavesNothing(patient, /answered HTTP 503$/);
+  await leavesNothing(highLimits, /answered HTTP 503$/);
 });
 
 test("fails if the server is unreachable", async () => {
-  const { port, free } = await deafPort();
-  await leavesNothing(patient, /cannot be downloaded: .*ECONNREFUSED/, { url: `http://127.0.0.1:${port}/` });
+  const { port, free } = await reserveClosedPort();
+  await leavesNothing(highLimits, /cannot be downloaded: .*ECONNREFUSED/, { url: `http://127.0.0.1:${port}/` });
   free();
 });
 
 test("aborts if the response does not start in time", async () => {
   answer = () => undefined;
-  await leavesNothing({ ...patient, answer: 0.2 }, /^127\.0\.0\.1:\d+ did not answer within 0\.2 s$/);
+  await leavesNothing({ ...highLimits, answer: 0.2 }, /^127\.0\.0\.1:\d+ did not answer within 0\.2 s$/);
 });
 
 test("aborts if the response is too slow", async () => {
@@ -141,7 +141,7 @@ test("stops when a parallel task fails", async () => {
     throw new Error("the packages");
   };
   await assert.rejects(
-    runTogether(() => downloadRelease(release(), target, patient), fails),
+    runTogether(() => downloadRelease(release(), target, highLimits), fails),
     /the packages/,
   );
   assert.deepEqual(readdirSync(join(cache, "src")), []);
@@ -149,7 +149,10 @@ test("stops when a parallel task fails", async () => {
 
 test("distinguishes a reachable server from an unreachable one", async () => {
   answer = (_, response) => response.writeHead(404).end();
-  await requireAnswer(release().url, patient);
+  await requireReachable(release().url, highLimits);
   answer = () => undefined;
-  await assert.rejects(requireAnswer(release().url, { ...patient, answer: 0.2 }), /did not answer within 0\.2 s$/);
+  await assert.rejects(
+    requireReachable(release().url, { ...highLimits, answer: 0.2 }),
+    /did not answer within 0\.2 s$/,
+  );
 });

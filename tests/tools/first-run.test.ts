@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { suite, test } from "node:test";
 import { Failed } from "../../tools/command.ts";
-import { leastCost, setupAnnouncement, setupParts, withCommandToGoOn } from "../../tools/first-run.ts";
+import { minSetupCost, setupAnnouncement, setupParts, withResumeHint } from "../../tools/first-run.ts";
 import { MissingRequirement } from "../../tools/needs.ts";
 
 suite("before the first run", () => {
@@ -13,7 +13,7 @@ suite("before the first run", () => {
       setupAnnouncement(all),
       /openshift-masters: the lab's hosts \(.*\), Kubernetes, the Pulumi CLI, etcd 3\.2; about 5 min and 7 GiB of disk with downloads, about 17 min and 13 GiB of disk where/,
     );
-    assert.deepEqual(leastCost(all), { minutes: 5, GiB: 7 });
+    assert.deepEqual(minSetupCost(all), { minutes: 5, GiB: 7 });
   });
   test("omits parts that already exist from the list and from the total", () => {
     assert.match(setupAnnouncement([setupParts.system]), /: the lab's hosts \([^)]*\); about 2 min and 4 GiB of disk$/);
@@ -28,8 +28,8 @@ suite("after a failure", () => {
   const messageFrom = (env: Record<string, string | undefined>, ...words: string[]) => {
     const module = new URL("../../tools/first-run.ts", import.meta.url).href;
     const command = new URL("../../tools/command.ts", import.meta.url).href;
-    const program = `import { withCommandToGoOn } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(command)};
-      console.log(withCommandToGoOn(new Failed("compiling a failed")).message)`;
+    const program = `import { withResumeHint } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(command)};
+      console.log(withResumeHint(new Failed("compiling a failed")).message)`;
     const args = ["--disable-warning=ExperimentalWarning", "--input-type=module", "--eval", program, "--", ...words];
     return spawnSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, ...env } }).stdout;
   };
@@ -44,10 +44,10 @@ suite("after a failure", () => {
     assert.equal(messageFrom({ npm_lifecycle_event: undefined }, "lab.ts", "up"), `${kept}node lab.ts up\n`);
   });
   test("keeps the command's output, adds the hint once, and leaves other errors unchanged", () => {
-    const failed = withCommandToGoOn(new Failed("a", "all of the output"));
+    const failed = withResumeHint(new Failed("a", "all of the output"));
     assert.ok(failed instanceof Failed && failed.output === "all of the output");
-    assert.equal(withCommandToGoOn(failed), failed);
+    assert.equal(withResumeHint(failed), failed);
     const missing = new MissingRequirement("Go is not installed: install it and run this again.");
-    assert.equal(withCommandToGoOn(missing), missing);
+    assert.equal(withResumeHint(missing), missing);
   });
 });

@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settled } from "node:timers/promises";
-import { askSteadily, mostUnderWay } from "../../lab/steady-client.ts";
+import { sendAtFixedRate, maxInFlight } from "../../lab/steady-client.ts";
 
 test("a client with a hung server limits its requests, blocks no other client, and waits for responses when stopped", async (t) => {
   t.mock.timers.enable({ apis: ["setInterval", "Date"] });
   const unanswered: (() => void)[] = [];
   let answered = 0;
-  const stopSlow = askSteadily(100, () => new Promise((resolve) => unanswered.push(resolve)));
-  const stopQuick = askSteadily(100, () => Promise.resolve(void (answered += 1)));
+  const stopSlow = sendAtFixedRate(100, () => new Promise((resolve) => unanswered.push(resolve)));
+  const stopQuick = sendAtFixedRate(100, () => Promise.resolve(void (answered += 1)));
   for (let turn = 0; turn < 50; turn += 1) {
     t.mock.timers.tick(100);
     await settled();
   }
-  assert.deepEqual([unanswered.length, answered], [mostUnderWay, 50]);
+  assert.deepEqual([unanswered.length, answered], [maxInFlight, 50]);
 
   unanswered.shift()?.();
   await settled();
   t.mock.timers.tick(100);
-  assert.equal(unanswered.length, mostUnderWay, "one answer makes room for one request");
+  assert.equal(unanswered.length, maxInFlight, "one answer makes room for one request");
 
   const stopped = Promise.all([stopSlow(), stopQuick()]).then(() => "stopped");
   assert.equal(await Promise.race([stopped, settled("waiting")]), "waiting");

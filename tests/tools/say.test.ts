@@ -23,7 +23,7 @@ function screen(more: Partial<Screen>): Screen & { all: () => string; until: (pa
 }
 
 /** Returns the lines that remain visible on a terminal after this output. */
-const standingLines = (written: string): string[] =>
+const visibleLines = (written: string): string[] =>
   written.split("\n").map((line) => (line.split("\r").at(-1) ?? "").replace("\x1b[K", ""));
 
 suite("on a terminal", () => {
@@ -39,7 +39,7 @@ suite("on a terminal", () => {
       () => "building b",
     );
     assert.equal(result, 7);
-    const [first, last, ...rest] = standingLines(out.all());
+    const [first, last, ...rest] = visibleLines(out.all());
     assert.match(first ?? "", /^\[ *\d+ s\] building a: done in [\d.]+ s$/);
     assert.deepEqual([last, rest], ["", []]);
   });
@@ -49,15 +49,15 @@ suite("on a terminal", () => {
     const { say, step } = progressOn(out);
     await step("building a", () => {
       say("a word");
-      assert.match(standingLines(out.all())[0] ?? "", /^\[ *\d+ s\] a word$/);
-      assert.match(standingLines(out.all())[1] ?? "", /^\[ *\d+ s\] building a \([\d.]+ s\)$/);
+      assert.match(visibleLines(out.all())[0] ?? "", /^\[ *\d+ s\] a word$/);
+      assert.match(visibleLines(out.all())[1] ?? "", /^\[ *\d+ s\] building a \([\d.]+ s\)$/);
     });
   });
 
   test("the status line is never wider than the terminal, because a wrapped line cannot be redrawn", async () => {
     const out = screen({ isTTY: true, columns: 30 });
     await progressOn(out).step("building ".repeat(20), () => {
-      assert.equal(standingLines(out.all())[0]?.length, 29);
+      assert.equal(visibleLines(out.all())[0]?.length, 29);
     });
   });
 

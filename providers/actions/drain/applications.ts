@@ -8,7 +8,7 @@ import { type Change, type World, cannotBeDrained } from "../../engine/model/wor
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { simulateRescheduling } from "./capacity.ts";
-import { isEvictable, mustMove, namespacedName, rehearseDrain, staysOnNode } from "./dry-run.ts";
+import { isEvictable, mustMove, namespacedName, dryRunDrain, staysOnNode } from "./dry-run.ts";
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
 
@@ -17,7 +17,7 @@ export interface ReadyPods extends ControlledPod {
   readonly ready: number;
 }
 
-export const controllerInWords = ({ namespace, controller }: ControlledPod): string =>
+export const describeController = ({ namespace, controller }: ControlledPod): string =>
   namespacedName({ namespace, name: controller });
 
 /** Checks whether the pod is a replica, which means that its controller can replace it on another Node. */
@@ -28,7 +28,7 @@ export const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
 type ApplicationOf = (pod: ControlledPod) => string;
 
 /** Caches the grouping, which indexes all pods. Preflight and the drain's plan need it several times. */
-const lastApplications = new WeakMap<
+const applicationCache = new WeakMap<
   CapacityFacts,
   { readonly pdbs: readonly Pdb[] | undefined; readonly applicationOf: ApplicationOf }
 >();
@@ -37,10 +37,10 @@ const lastApplications = new WeakMap<
 export function findApplications({ room, budgets }: World): ApplicationOf {
   const [facts, pdbs] = [ifKnown(room), ifKnown(budgets)?.budgets];
   if (facts === undefined) return controllerKey;
-  const known = lastApplications.get(facts);
-  if (known !== undefined && known.pdbs === pdbs) return known.applicationOf;
+  const cached = applicationCache.get(facts);
+  if (cached !== undefined && cached.pdbs === pdbs) return cached.applicationOf;
   const applicationOf = groupApplications(facts, pdbs ?? []);
-  lastApplications.set(facts, { pdbs, applicationOf });
+  applicationCache.set(facts, { pdbs, applicationOf });
   return applicationOf;
 }
 
@@ -52,7 +52,7 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
   const deployed = replicas.filter(({ config }) => config !== "");
   const groups = [
     ...groupBy(deployed, ({ namespace, config }) => `${namespace}/${config}`).values(),
-    ...[...services, ...pdbs].map(podSelector(replicas)),
+    ...[...services, ...pdbs].map(indexPodsByLabel(replicas)),
   ];
   // Merge the controllers of each group with a union-find structure.
   const parents = new Map<string, string>();
@@ -71,7 +71,7 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
 }
 
 /** Returns a selector lookup that is indexed by label, since a namespace may have thousands of Services and pods. */
-function podSelector(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
+function indexPodsByLabel(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
   const entries = pods.flatMap((pod) =>
     [[], ...pod.labels].map((label) => ({ pod, key: [pod.namespace, ...label].join("\0") })),
   );
@@ -121,9 +121,9 @@ export function planAwaitedPods(hosts: readonly string[], world: World, change: 
   for (const pod of starting) addEvicted(pod);
   return new Map(
     hosts.map((name) => {
-      const own = (ifReachable(world.cluster)?.pods[name] ?? []).filter((pod) => isEvictable(pod) && isReplica(pod));
-      const awaited = [...new Set(own.map(applicationOf))].flatMap((key) => [...(evicted.get(key)?.values() ?? [])]);
-      for (const pod of own) addEvicted(pod);
+      const onHost = (ifReachable(world.cluster)?.pods[name] ?? []).filter((pod) => isEvictable(pod) && isReplica(pod));
+      const awaited = [...new Set(onHost.map(applicationOf))].flatMap((key) => [...(evicted.get(key)?.values() ?? [])]);
+      for (const pod of onHost) addEvicted(pod);
       return [name, awaited];
     }),
   );
@@ -173,11 +173,11 @@ export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
     if (!isLeavingNode(name, change) || cannotBeDrained(name, world, change)) return [];
     const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
     if (unschedulable && podsToMove(name, world).length === 0) return [];
-    const rehearsal = budgets && rehearseDrain(name, pods, budgets);
+    const dryRun = budgets && dryRunDrain(name, pods, budgets);
     // Pods whose PDBs are unknown are assumed to share a PDB.
-    const under = pods.flatMap((_pod, at) => rehearsal?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
-    const shares = new Set([...under, ...pods.filter(isReplica).map(applicationOf)]);
-    return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (rehearsal?.blocking.length ?? 0) > 0 }];
+    const pdbNames = pods.flatMap((_pod, at) => dryRun?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
+    const shares = new Set([...pdbNames, ...pods.filter(isReplica).map(applicationOf)]);
+    return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (dryRun?.blocking.length ?? 0) > 0 }];
   });
   return all.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
 }

@@ -4,7 +4,7 @@ import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { type Placement, type UnplacedPod, placePods, suitsLabels } from "./placement.ts";
+import { type Placement, type UnplacedPod, placePods, matchesNodeLabels } from "./placement.ts";
 
 /** The object to pass to `oc scale` for a router or the registry. */
 export interface Workload {
@@ -46,7 +46,7 @@ function scalableWorkloadOf({ namespace, owner, controller, config, labels }: Ca
 }
 
 /** Returns the scalable workload of a router or registry pod, and undefined for any other pod. */
-export const infrastructureOf = (pod: CapacityPod): Workload | undefined =>
+export const infraWorkloadOf = (pod: CapacityPod): Workload | undefined =>
   isRouterOrRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
 
 /** Returns the name of the object to edit: the pod's DeploymentConfig, Deployment or controller, or the pod itself. */
@@ -57,16 +57,16 @@ export const workloadKey = (workload: Workload | undefined): string =>
   workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
 
 /** Caches the simulation, which takes seconds on a large cluster. Preflight and the drain's plan both need it. */
-const lastRehearsal = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
+const simulationCache = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
 
 export function simulateRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
-  const plain = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
+  const nonMasters = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
   const all = nodesBeingRemoved(change);
-  const who = JSON.stringify([plain, [...all]]);
-  const known = lastRehearsal.get(facts);
-  if (known?.who === who) return known.result;
-  const result = placeAndScale(facts, new Set(plain), all);
-  lastRehearsal.set(facts, { who, result });
+  const who = JSON.stringify([nonMasters, [...all]]);
+  const cached = simulationCache.get(facts);
+  if (cached?.who === who) return cached.result;
+  const result = placeAndScale(facts, new Set(nonMasters), all);
+  simulationCache.set(facts, { who, result });
   return result;
 }
 
@@ -76,21 +76,23 @@ export function simulateRescheduling(facts: CapacityFacts, change: Change): Resc
  */
 function placeAndScale(
   facts: CapacityFacts,
-  plain: ReadonlySet<string>,
+  nonMasters: ReadonlySet<string>,
   leaving: ReadonlySet<string>,
 ): ReschedulingResult {
-  const going = facts.nodes.filter(({ name }) => plain.has(name));
+  const leavingNodes = facts.nodes.filter(({ name }) => nonMasters.has(name));
   const scalable = new Set(
-    facts.pods.filter((pod) => !pod.ending && infrastructureOf(pod) && going.some((node) => suitsLabels(pod, node))),
+    facts.pods.filter(
+      (pod) => !pod.ending && infraWorkloadOf(pod) && leavingNodes.some((node) => matchesNodeLabels(pod, node)),
+    ),
   );
   const placement = placePods(facts, leaving, (pod) => scalable.has(pod));
-  const keyOf = (pod: CapacityPod): string => workloadKey(infrastructureOf(pod));
-  const without = placement.unplaced.filter(({ pod }) => scalable.has(pod));
-  const scalings = [...groupBy(without, ({ pod }) => keyOf(pod))].flatMap(([key, some]): Scaling[] => {
-    const [{ pod, why }] = some;
-    const workload = infrastructureOf(pod);
+  const keyOf = (pod: CapacityPod): string => workloadKey(infraWorkloadOf(pod));
+  const unplaced = placement.unplaced.filter(({ pod }) => scalable.has(pod));
+  const scalings = [...groupBy(unplaced, ({ pod }) => keyOf(pod))].flatMap(([key, pods]): Scaling[] => {
+    const [{ pod, why }] = pods;
+    const workload = infraWorkloadOf(pod);
     const from = facts.pods.filter((other) => !other.ending && keyOf(other) === key).length;
-    return workload === undefined ? [] : [{ workload, from, to: from - some.length, why }];
+    return workload === undefined ? [] : [{ workload, from, to: from - pods.length, why }];
   });
   const scaled = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
   return { ...placement, scalings, pending: placement.unplaced.filter(({ pod }) => !scaled.has(keyOf(pod))) };

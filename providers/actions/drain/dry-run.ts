@@ -7,30 +7,30 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 /** A drain does not evict static pods or the pods of DaemonSets. */
 export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
   mirror || owner === "DaemonSet" || owner === "Node";
-export const hasPodEnded = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
+export const hasPodTerminated = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
 
-export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodEnded(pod);
+export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodTerminated(pod);
 
 /** Checks whether the pod must be gone before its host counts as drained. Pods of `pinned` controllers are exempt. */
 export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
   isEvictable(pod) && !pinned.includes(controllerKey(pod));
 
 /** Checks whether the pod has terminated and would be deleted by a drain. */
-export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPodEnded(pod);
+export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPodTerminated(pod);
 
 /**
  * Returns the finished pods that block a drain on 3.11. Its oc refuses a pod with an `emptyDir` unless all local data
  * may be deleted, and its eviction API counts finished pods against PDBs. Later releases do neither. If the PDBs are
  * unknown, all finished pods are returned.
  */
-export function finishedPodsInTheWay(
+export function blockingFinishedPods(
   node: string,
   pods: readonly PodFacts[],
   facts: PdbFacts | Unknown | undefined,
 ): readonly PodFacts[] {
   const finished = pods.filter(isFinished);
   if (facts === undefined || "unknown" in facts) return finished;
-  return finished.filter((pod) => pod.localData || budgetsForPod(node, pod, facts)?.length !== 0);
+  return finished.filter((pod) => pod.localData || pdbsForPod(node, pod, facts)?.length !== 0);
 }
 
 /** An unfinished Job counts its succeeded pods. If they are deleted, the Job repeats their work. */
@@ -41,10 +41,12 @@ export const isCountedByJob = (pod: PodFacts, { jobs }: PdbFacts): boolean =>
   jobs?.has(`${pod.namespace}/${pod.controller}`) === true;
 
 /** Returns the PDBs that select the pod, or undefined if the pod's labels are unknown. */
-function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: PdbFacts): readonly Pdb[] | undefined {
-  const near = budgets.filter(({ namespace }) => namespace === pod.namespace);
+function pdbsForPod(node: string, pod: PodFacts, { budgets, pods }: PdbFacts): readonly Pdb[] | undefined {
+  const inNamespace = budgets.filter(({ namespace }) => namespace === pod.namespace);
   const labelled = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
-  return near.length === 0 ? [] : labelled && near.filter((budget) => selectsPod(budget, pod, labelled.labels));
+  return inNamespace.length === 0
+    ? []
+    : labelled && inNamespace.filter((budget) => selectsPod(budget, pod, labelled.labels));
 }
 
 export interface MovingPod {
@@ -55,73 +57,73 @@ export interface MovingPod {
 }
 
 /** A PDB, and the pods on the drained Node that it selects. */
-export interface BudgetedPods {
+export interface PdbWithPods {
   readonly budget: Pdb;
   readonly pods: readonly PodFacts[];
 }
 
-export interface DrainRehearsal {
+export interface DrainDryRun {
   readonly moves: readonly MovingPod[];
   /** Pods that several PDBs select. The eviction API always refuses to evict such pods. */
   readonly several: readonly MovingPod[];
   /** PDBs that currently allow no disruption. */
-  readonly blocking: readonly BudgetedPods[];
+  readonly blocking: readonly PdbWithPods[];
   /** PDBs that allow some disruptions, but fewer than the number of pods to evict. */
-  readonly slow: readonly BudgetedPods[];
+  readonly slow: readonly PdbWithPods[];
 }
 
 /** @param pods all pods on the Node */
-export function rehearseDrain(node: string, pods: readonly PodFacts[], facts: PdbFacts): DrainRehearsal {
+export function dryRunDrain(node: string, pods: readonly PodFacts[], facts: PdbFacts): DrainDryRun {
   const moves = pods.filter(isEvictable).map((pod): MovingPod => ({
     pod,
-    budgets: budgetsForPod(node, pod, facts),
+    budgets: pdbsForPod(node, pod, facts),
     ending: facts.pods.get(node)?.get(`${pod.namespace}/${pod.name}`)?.ending === true,
   }));
-  const held = facts.budgets
+  const covered = facts.budgets
     .map((budget) => ({
       budget,
       pods: moves.filter(({ budgets }) => budgets?.includes(budget)).map(({ pod }) => pod),
     }))
-    .filter((budgeted) => budgeted.pods.length > 0);
+    .filter((entry) => entry.pods.length > 0);
   return {
     moves,
     several: moves.filter(({ budgets = [] }) => budgets.length > 1),
-    blocking: held.filter(({ budget }) => budget.allowed === 0),
-    slow: held.filter(({ budget, pods: some }) => budget.allowed > 0 && budget.allowed < some.length),
+    blocking: covered.filter(({ budget }) => budget.allowed === 0),
+    slow: covered.filter(({ budget, pods: selected }) => budget.allowed > 0 && budget.allowed < selected.length),
   };
 }
 
 /** Formats `namespace/name` for display, with a length limit and with control characters escaped. */
 export const namespacedName = ({ namespace, name }: { readonly namespace: string; readonly name: string }): string => {
-  const whole = `${namespace}/${name}`;
-  return escapeControls(whole.length > 300 ? `${whole.slice(0, 300)}…` : whole);
+  const fullName = `${namespace}/${name}`;
+  return escapeControls(fullName.length > 300 ? `${fullName.slice(0, 300)}…` : fullName);
 };
 
 /** Lists the first five items, and says how many more there are. */
 export const firstFew = (all: readonly string[]): string => truncatedList(all, 5);
 
 /** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
-export function budgetInWords(budget: Pdb): string {
+export function describePdb(budget: Pdb): string {
   const { allowed, healthy, desired, expected, wants } = budget;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
   return `${namespacedName(budget)}${wants === "" ? "" : ` (${wants})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
 }
 
 /** Lists the pods that are still on the Node, each with the reason if that is known. */
-export function podsLeftInWords(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
+export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);
     return `${firstFew(names)} (the budgets could not be asked: ${facts.unknown})`;
   }
-  const { moves } = rehearseDrain(node, pods, facts);
-  return firstFew(moves.map((move) => `${namespacedName(move.pod)} (${whyPodIsLeft(move)})`));
+  const { moves } = dryRunDrain(node, pods, facts);
+  return firstFew(moves.map((move) => `${namespacedName(move.pod)} (${reasonPodRemains(move)})`));
 }
 
-function whyPodIsLeft({ budgets, ending }: MovingPod): string {
+function reasonPodRemains({ budgets, ending }: MovingPod): string {
   if (ending) return "it was told to end and has not ended yet";
   if (budgets === undefined) return "its labels were not seen";
   if (budgets.length > 1)
     return `the budgets ${budgets.map(namespacedName).join(" and ")} select it, which the eviction API refuses for ever`;
   const [budget] = budgets;
-  return budget === undefined ? "no budget selects it" : `the budget ${budgetInWords(budget)}`;
+  return budget === undefined ? "no budget selects it" : `the budget ${describePdb(budget)}`;
 }

@@ -6,7 +6,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-export interface NodeStanding {
+export interface NodeServiceStatus {
   /** Load balancers that have no server line for this host. Those of kind `command` are always included. */
   readonly out: readonly string[];
   /** Load balancers whose configuration could not be read. */
@@ -14,7 +14,7 @@ export interface NodeStanding {
   readonly unschedulable: boolean;
 }
 
-export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
+export function nodeServiceStatus(world: World, change: Change, node: string): NodeServiceStatus {
   const out: string[] = [];
   const unanswered: string[] = [];
   // Skip the load balancers for a host that is only a node, since most nodes were never in a pool.
@@ -34,7 +34,7 @@ export function nodeStanding(world: World, change: Change, node: string): NodeSt
 
 /** Ignores load balancers of kind `command`, because their pools cannot be read. */
 export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
-  const { unschedulable, out } = nodeStanding(world, change, name);
+  const { unschedulable, out } = nodeServiceStatus(world, change, name);
   return unschedulable || out.some((balancer) => balancer in world.balancers);
 }
 
@@ -45,7 +45,7 @@ function countServerLines(world: World, change: Change, balancer: string, node: 
 }
 
 /** Returns, for example, `out of the pools of lb-0, lb-1 and unschedulable`, or "" for a host in full service. */
-export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStanding): string {
+export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServiceStatus): string {
   const text = [
     ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
     ...(unschedulable ? ["unschedulable"] : []),

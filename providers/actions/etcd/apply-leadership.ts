@@ -3,71 +3,71 @@ import { quorum, quorumState } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { isNotOffered, reasonIn } from "../../formats/etcd/etcdctl-output.ts";
+import { isUnsupportedCommand, findEtcdctlError } from "../../formats/etcd/etcdctl-output.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { etcdPatience, growingPause, judgeRemovalNow } from "./apply-recheck.ts";
-import { switchEtcdOff } from "./apply-stop.ts";
+import { etcdRetrySeconds, backoffSeconds, recheckRemoval } from "./apply-recheck.ts";
+import { disableEtcd } from "./apply-stop.ts";
 import {
   type MemberView,
   agreedLeader,
-  askStayingMembers,
-  askWhoLeads,
+  queryStayingMembers,
+  queryLeader,
   describeLeaders,
   noLeader,
   runEtcdctl,
 } from "./apply-view.ts";
 
 /** The time, in seconds, within which the other members must elect a new leader. */
-const electionTime = 60;
+const electionSeconds = 60;
 
 /** Transfers leadership to a healthy remaining member. If etcdctl lacks `move-leader`, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
-  handOverLeadership(context, step.host, step.member, step.to);
+  transferLeadership(context, step.host, step.member, step.to);
 
 /**
  * Transfers leadership away from `member`, which runs on `host`. Does nothing if that member is not the leader.
  * @param to the preferred new leader; if it has become unhealthy, another healthy member is chosen
  */
-export async function handOverLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
+export async function transferLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await pollUntilDone(
     context,
     `another member than ${member} leads etcd`,
-    electionTime,
+    electionSeconds,
     async () => {
-      const views = await askStayingMembers(context);
+      const views = await queryStayingMembers(context);
       const leader = agreedLeader(views);
       if (leader !== undefined && leader !== member) return { done: true };
-      const heir = chooseNextLeader(views, to);
-      if (leader === undefined || heir === undefined) return { seen: describeLeaders(views) };
+      const successor = chooseNextLeader(views, to);
+      if (leader === undefined || successor === undefined) return { seen: describeLeaders(views) };
       await requireChangeAllowed(context);
-      const output = await requestLeaderMove(context, host, heir);
-      if (!isNotOffered(output)) return { seen: `${describeLeaders(views)}; ${reasonIn(output)}` };
+      const output = await requestLeaderMove(context, host, successor);
+      if (!isUnsupportedCommand(output)) return { seen: `${describeLeaders(views)}; ${findEtcdctlError(output)}` };
       // Stopping the leader loses a vote. If the others are too few for a quorum, let the removal end its leadership.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.say("move-leader is not offered there: stopping the leaving etcd gracefully instead");
-      await switchEtcdOff(context, host);
+      await disableEtcd(context, host);
       return { seen: "its etcd is stopped" };
     },
-    growingPause,
+    backoffSeconds,
   );
 }
 
 /** How long a stopping etcd may remain leader. It waits 10 s for clients, and the kubelet kills it after 30 s. */
-const gracefulEndTime = 40;
+const gracefulStopSeconds = 40;
 
 /**
  * Waits for a stopping etcd to give up leadership. It closes its port at once, but remains leader until its clients
  * have gone, and removing it during that time leaves etcd without a leader for seconds. A timeout is not an error.
  */
 export const waitForHandover = (context: StepContext, member: string): Promise<void> =>
-  waitForOtherLeader(context, member, Date.now() + gracefulEndTime * 1000);
+  waitForOtherLeader(context, member, Date.now() + gracefulStopSeconds * 1000);
 
 /** @param giveUpAt the time at which to return without an error; by default the wait fails after `electionSeconds` */
-async function waitForOtherLeader(context: StepContext, member: string, end = Infinity): Promise<void> {
-  await pollUntilDone(context, `another member than ${member} leads etcd`, electionTime, async () => {
-    const { leader, seen } = await askWhoLeads(context);
-    return (leader !== noLeader && leader !== member) || Date.now() >= end ? { done: true } : { seen };
+async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
+  await pollUntilDone(context, `another member than ${member} leads etcd`, electionSeconds, async () => {
+    const { leader, seen } = await queryLeader(context);
+    return (leader !== noLeader && leader !== member) || Date.now() >= giveUpAt ? { done: true } : { seen };
   });
 }
 
@@ -95,20 +95,22 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
  */
 export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
   const { host, member } = step;
-  const end = Date.now() + etcdPatience * 1000;
+  const giveUpAt = Date.now() + etcdRetrySeconds * 1000;
   const refusals = await pollUntilDone(
     context,
     `the etcd of ${host} may be stopped`,
-    etcdPatience,
+    etcdRetrySeconds,
     async () => {
-      const { refusals: current, lasting, members } = await judgeRemovalNow(context, host);
+      const { refusals: current, lasting, members } = await recheckRemoval(context, host);
       const others = quorumState(members.filter(({ id }) => id !== member)).healthy;
       const { members: voters, quorum: needed } = quorumState(members);
       const tooFew = `without it ${others} of ${voters} members are healthy, and a quorum needs ${needed}`;
       const all = current.length === 0 && others < needed ? [new Refusal("quorum-lost", tooFew)] : current;
-      return all.length === 0 || lasting || Date.now() >= end ? { done: all } : { seen: refusalTexts(all).join("; ") };
+      return all.length === 0 || lasting || Date.now() >= giveUpAt
+        ? { done: all }
+        : { seen: refusalTexts(all).join("; ") };
     },
-    growingPause,
+    backoffSeconds,
   );
   if (refusals.length > 0)
     throw Refusal.ofAll(
@@ -117,6 +119,6 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
       `refused, the etcd of ${host}, which led, was not stopped and its member ${member} not removed; seen just before: `,
     );
   await requireChangeAllowed(context);
-  await switchEtcdOff(context, host);
+  await disableEtcd(context, host);
   await waitForOtherLeader(context, member);
 }

@@ -7,12 +7,12 @@ import type { Refusal } from "../../formats/text/refusal.ts";
 import { etcdRefusals } from "./health.ts";
 
 /** Seconds to wait for a temporary fault to clear. etcd reports `unhealthy cluster` for about 5 s after any restart. */
-export const etcdPatience = 90;
+export const etcdRetrySeconds = 90;
 
 /** Waits 1, 2, 4, 8 and then always 16 seconds between attempts. */
-export const growingPause = (tries: number): number => Math.min(2 ** tries, 16);
+export const backoffSeconds = (tries: number): number => Math.min(2 ** tries, 16);
 
-export interface RemovalJudgement {
+export interface RemovalCheck {
   readonly refusals: readonly Refusal[];
   /** True if waiting will not clear the refusals, because etcd has an alarm. */
   readonly lasting: boolean;
@@ -23,10 +23,7 @@ export interface RemovalJudgement {
 }
 
 /** Queries every master and etcd host again, bypassing the cache. */
-export async function judgeRemovalNow(
-  { session, change: wanted }: StepContext,
-  leaving: string,
-): Promise<RemovalJudgement> {
+export async function recheckRemoval({ session, change: wanted }: StepContext, leaving: string): Promise<RemovalCheck> {
   session.forget("members");
   const { world, change } = await session.look(wanted, new Set(), ["survey"]);
   const view = stayingEtcd(world, change);

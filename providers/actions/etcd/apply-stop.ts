@@ -12,7 +12,7 @@ export async function stopEtcdService(context: StepContext, { host }: { readonly
 }
 
 /** Disables the etcd service if the host has one, and otherwise the static pod. */
-export async function switchEtcdOff(context: StepContext, host: string): Promise<void> {
+export async function disableEtcd(context: StepContext, host: string): Promise<void> {
   const facts = (await context.session.hosts({ [host]: remoteHostOf(context, host).address }))[host];
   if (isReachable(facts) && hasEtcdService(facts)) await stopEtcdService(context, { host });
   else await disableManifest(context, host, etcdPod.manifest, etcdPod.port);

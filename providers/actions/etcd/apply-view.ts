@@ -1,11 +1,11 @@
 /** Queries the etcd hosts for their current view of the members and the leader, and runs etcdctl on them. */
-import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
+import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
-import { type EtcdFacts, masterFacts } from "../../cluster/master/facts.ts";
+import { type EtcdFacts, parseMasterFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
-import { jsonListIn, parseEndpointStatus } from "../../formats/etcd/etcdctl-output.ts";
+import { findJsonList, parseEndpointStatus } from "../../formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -21,26 +21,26 @@ export interface MemberView {
 const memberViewScript = (address: string): string =>
   withFramedOutput(`${etcdShell(address)}
 value via $via
-${etcdQuestions}`);
+${etcdQueries}`);
 
 /** Queries the member that runs on this host. Never throws. */
-export async function askMember(context: StepContext, host: string): Promise<MemberView> {
+export async function queryMember(context: StepContext, host: string): Promise<MemberView> {
   const remote = remoteHostOf(context, host);
   const options = { what: "asking etcd", deadline: 60 };
-  const facts = await queryHost(remote, memberViewScript(remote.address), options, masterFacts);
+  const facts = await queryHost(remote, memberViewScript(remote.address), options, parseMasterFacts);
   return isReachable(facts)
     ? { host, etcd: facts.etcd, seen: facts.etcdSeen }
     : { host, etcd: undefined, seen: facts.unreachable };
 }
 
-export const askStayingMembers = (context: StepContext): Promise<MemberView[]> =>
-  Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => askMember(context, host)));
+export const queryStayingMembers = (context: StepContext): Promise<MemberView[]> =>
+  Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => queryMember(context, host)));
 
 /** Returns all member ids, from `first` or the next remaining host that responds. Undefined if none responds. */
 export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
   const others = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== first);
   for (const host of [first, ...others]) {
-    const { etcd } = await askMember(context, host);
+    const { etcd } = await queryMember(context, host);
     if (etcd !== undefined) return etcd.members.map(({ id }) => id);
   }
   return undefined;
@@ -65,10 +65,10 @@ export const describeLeaders = (views: readonly MemberView[]): string =>
 export const noLeader = "0";
 
 /** Returns the leader that all etcd hosts report, or `noLeader`. Only the status query works without a leader. */
-export async function askWhoLeads(context: StepContext): Promise<{ leader: string; seen: string }> {
+export async function queryLeader(context: StepContext): Promise<{ leader: string; seen: string }> {
   const options = { what: "asking who leads etcd", deadline: 30 };
   const parse = (stdout: string) => ({
-    leader: undefinedIfRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
+    leader: undefinedIfRefused(() => parseEndpointStatus(findJsonList(stdout)))?.[0]?.leaderId ?? noLeader,
   });
   const answers = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
     const remote = remoteHostOf(context, host);

@@ -4,7 +4,7 @@ import {
   type MemberSurvey,
   type SurveyedMember,
   commonRevision,
-  isSettled,
+  isSurveyConclusive,
   surveyScript,
   withHashes,
   withStatus,
@@ -18,20 +18,20 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 
 /** The members' data counts as different only if it still differs after this many attempts. */
-const mostLooks = 3;
-const secondsBetweenLooks = 2;
+const maxAttempts = 3;
+const retrySeconds = 2;
 
 /** Collects `world.survey` if a member is to be removed. Never throws: a failed query gives `unknown`. */
 export async function surveyMembers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   if (!leavingHostNames(change).some((name) => matchingMembers(name, change, listed).length > 0)) return {};
   const members = membersToSurvey(world, change);
-  const through = Object.entries(stayingAs(change, "etcd")).filter(
+  const healthyHosts = Object.entries(stayingAs(change, "etcd")).filter(
     ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,
   );
   let best: World["survey"];
   // Try a second host if the first could not reach all remaining members.
-  for (const [name, address] of through.slice(0, 2)) {
+  for (const [name, address] of healthyHosts.slice(0, 2)) {
     const survey = await session.driver.probes.members(session.host(name, address), members);
     if ("members" in survey && coversStayingMembers(survey, change)) return { survey };
     if (best === undefined || "unknown" in best) best = survey;
@@ -46,11 +46,11 @@ const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolea
 export async function surveyThrough(
   host: Pick<RemoteHost, "name" | "address" | "ask">,
   members: Readonly<Record<string, MemberAddress>>,
-  seconds = secondsBetweenLooks,
+  seconds = retrySeconds,
 ): Promise<MemberSurvey> {
   for (let looks = 1; ; looks += 1) {
     const survey = { ...(await surveyOnce(host, members)), through: host.name, looks };
-    if (looks === mostLooks || isSettled(survey)) return survey;
+    if (looks === maxAttempts || isSurveyConclusive(survey)) return survey;
     await waitSeconds(seconds);
   }
 }
@@ -59,15 +59,18 @@ async function surveyOnce(
   host: Pick<RemoteHost, "address" | "ask">,
   addresses: Readonly<Record<string, MemberAddress>>,
 ): Promise<Pick<MemberSurvey, "revision" | "members">> {
-  const ask = async (members: typeof addresses, what: string, revision?: string): Promise<string> => {
+  const query = async (members: typeof addresses, what: string, revision?: string): Promise<string> => {
     const urls = Object.values(members).map(({ url }) => url);
     return (await host.ask(surveyScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
   };
-  const members = withStatus(addresses, await ask(addresses, "asking all etcd members for their status"));
+  const members = withStatus(addresses, await query(addresses, "asking all etcd members for their status"));
   const revision = commonRevision(members);
   const answering = Object.entries(members).filter(([, { status }]) => status !== undefined);
   if (revision === "" || answering.length === 0) return { revision: "", members };
-  const some: Record<string, SurveyedMember> = Object.fromEntries(answering);
-  const hashed = withHashes(some, await ask(some, "asking all etcd members for the hash of their data", revision));
+  const responding: Record<string, SurveyedMember> = Object.fromEntries(answering);
+  const hashed = withHashes(
+    responding,
+    await query(responding, "asking all etcd members for the hash of their data", revision),
+  );
   return { revision, members: { ...members, ...hashed } };
 }

@@ -1,36 +1,41 @@
 /** Checks that a member's removal is safe: no differing data, expiring certificates or unresponsive members. */
-import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../../cluster/etcd/member-survey.ts";
-import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../../cluster/etcd/quorum.ts";
+import {
+  type MemberSurvey,
+  compactionsOf,
+  groupsWithDifferentData,
+  isSurvey,
+} from "../../cluster/etcd/member-survey.ts";
+import { type ObservedMember, decideRemovals, hasMixedVersions } from "../../cluster/etcd/quorum.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
-import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
+import { observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** A remaining host's certificate causes a refusal with under `minDays` left, and a note with under `warningDays`. */
-const leastDays = 7;
-const fewDays = 30;
+const minDays = 7;
+const warningDays = 30;
 const day = 86_400;
 
 /** Refuses only while a member still has to be removed. Expiring certificates are always reported. */
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
   const observed = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
-  const ending = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
-    endingCertificates(name, world.hosts[name], staysAs(name, change, "etcd")),
+  const expiring = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
+    findExpiringCerts(name, world.hosts[name], staysAs(name, change, "etcd")),
   );
-  const short = ending.filter(({ days }) => days !== undefined && days < leastDays);
-  const long = ending.filter(({ days }) => days === undefined || days >= leastDays).map(({ text }) => text);
+  const urgent = expiring.filter(({ days }) => days !== undefined && days < minDays);
+  const notUrgent = expiring.filter(({ days }) => days === undefined || days >= minDays).map(({ text }) => text);
   if (observed?.some(({ name }) => isLeaving(name, change)) !== true)
-    return { notes: [...short.map(({ text }) => text), ...long] };
+    return { notes: [...urgent.map(({ text }) => text), ...notUrgent] };
   const { survey } = world;
-  const refusals = short.map(certificateRefusal);
-  const notes = [...long, ...notePatchVersions(observed)];
+  const refusals = urgent.map(certificateRefusal);
+  const notes = [...notUrgent, ...notePatchVersions(observed)];
   if (survey === undefined) return { refusals, passing: [], notes, routine: [] };
   if (!isSurvey(survey)) {
     const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
@@ -38,7 +43,7 @@ export const etcdHealth: PreflightCheck = (world, change) => {
   }
   return {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
-    passing: refuseSilentMembers(survey, world, change),
+    passing: refuseUnresponsive(survey, world, change),
     notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
     // This note is routine, because the etcd that comes with 3.11 cannot hash its data.
     routine: noteMissingHashes(survey),
@@ -56,12 +61,12 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
   const ambiguous = catchRefusals(() => observedMembers(world, change, view.etcd));
   if (ambiguous.length > 0) return ambiguous;
   const members = observedMembers(world, change, view.etcd);
-  const { reasons } = decideRemovals({ ...removalQuestion(members, change), planned });
+  const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned });
   const { refusals = [], passing = [] } = etcdHealth(world, change, undefined);
   return [...reasons, ...refusals, ...passing];
 }
 
-interface CertificateEnd {
+interface CertificateExpiry {
   readonly text: string;
   readonly host: string;
   /** The certificate's path. Empty if the text is about several certificates. */
@@ -70,7 +75,7 @@ interface CertificateEnd {
   readonly days?: number;
 }
 
-const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
+const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal => {
   const about = `${host} ${path}`;
   return path.startsWith(`${masterPaths.etcdFolder}/`)
     ? new Refusal(
@@ -86,60 +91,62 @@ const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
 };
 
 /** Refuses certificates that have expired or expire soon. The flags select etcd's, and the API's and controllers'. */
-export const refuseEndingCertificates = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
-  endingCertificates(name, facts, true)
-    .filter(({ path, days = leastDays }) => days < leastDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
+export const refuseExpiringCerts = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
+  findExpiringCerts(name, facts, true)
+    .filter(({ path, days = minDays }) => days < minDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
     .map(certificateRefusal);
 
 /** Returns the host's certificates that expire soon, or whose expiry is unknown. */
-function endingCertificates(
+function findExpiringCerts(
   name: string,
   facts: World["hosts"][string] | undefined,
   hasMember: boolean,
-): CertificateEnd[] {
+): CertificateExpiry[] {
   if (!isReachable<MasterFacts>(facts)) return [];
   const { certificates, openssl, identity } = facts;
-  const unclear = (text: string): CertificateEnd => ({ text, host: name, path: "" });
-  if (!openssl) return [unclear(`${name}: openssl is not there to tell when etcd's certificates end`)];
+  const unknownExpiry = (text: string): CertificateExpiry => ({ text, host: name, path: "" });
+  if (!openssl) return [unknownExpiry(`${name}: openssl is not there to tell when etcd's certificates end`)];
   if (identity.time === 0)
-    return [unclear(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`)];
+    return [
+      unknownExpiry(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`),
+    ];
   const unknown = (hasMember ? etcdCertificatePaths : []).filter(
     (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
   );
   return [
     ...certificates.flatMap(({ path, ends }) => {
-      if (ends === undefined || ends - identity.time >= fewDays * day) return [];
+      if (ends === undefined || ends - identity.time >= warningDays * day) return [];
       const left = ends - identity.time;
-      const on = new Date(ends * 1000).toISOString().slice(0, 16);
-      const word = left <= 0 ? `expired on ${on}Z` : `expires on ${on}Z, in ${inDays(left)},`;
-      return [{ text: `${name}: ${path} ${word} by the clock of that host`, host: name, path, days: left / day }];
+      const date = new Date(ends * 1000).toISOString().slice(0, 16);
+      const expiry = left <= 0 ? `expired on ${date}Z` : `expires on ${date}Z, in ${formatDays(left)},`;
+      return [{ text: `${name}: ${path} ${expiry} by the clock of that host`, host: name, path, days: left / day }];
     }),
-    ...(unknown.length > 0 ? [unclear(`${name}: when ${unknown.join(", ")} ends could not be told`)] : []),
+    ...(unknown.length > 0 ? [unknownExpiry(`${name}: when ${unknown.join(", ")} ends could not be told`)] : []),
   ];
 }
 
-function inDays(seconds: number): string {
+function formatDays(seconds: number): string {
   const days = Math.floor(seconds / day);
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
 /** Accepts differing data only on hosts that leave just etcd, and only if the others agree and are a majority. */
 function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
-  const groups = differingData(survey);
+  const groups = groupsWithDifferentData(survey);
   const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
   const all = groups.flatMap(({ names }) => names);
   if (groups.length === 0 || (others.length === 0 && 2 * (kept?.names.length ?? 0) > all.length)) return [];
-  const each = groups.map(({ hash, names: some }) => `${some.join(" and ")} ${hash}`).join(", ");
+  const hashes = groups.map(({ hash, names: group }) => `${group.join(" and ")} ${hash}`).join(", ");
   return [
     new Refusal(
       "data-differs",
-      `the etcd members hold different data at revision ${survey.revision} (hashes on ${survey.looks} looks: ${each}): one of them is corrupt; find out which, and take that member out first: by \`etcd: false\` in the line of a master, or by deleting the line of a host of etcd`,
+      `the etcd members hold different data at revision ${survey.revision} (hashes on ${survey.looks} looks: ${hashes}): one of them is corrupt; find out which, and take that member out first: by \`etcd: false\` in the line of a master, or by deleting the line of a host of etcd`,
     ),
   ];
 }
 
 /** Refuses healthy remaining members that did not respond to the survey. Other checks report unhealthy members. */
-const refuseSilentMembers = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
+const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
   Object.entries(survey.members)
     .filter(([name, { status }]) => status === undefined && staysAs(name, change, "etcd"))
     .filter(([name]) => isReachable(hosts[name]) && hosts[name].etcd?.healthy === true)
@@ -152,11 +159,11 @@ const refuseSilentMembers = (survey: MemberSurvey, { hosts }: World, change: Cha
         ),
     );
 
-const answeringMembers = ({ members }: MemberSurvey) =>
+const respondingMembers = ({ members }: MemberSurvey) =>
   Object.entries(members).filter(([, { status }]) => status !== undefined);
 
 function noteMissingHashes(survey: MemberSurvey): string[] {
-  const all = answeringMembers(survey);
+  const all = respondingMembers(survey);
   const without = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
   if (without.length === 0) return [];
   const subject = without.length === all.length ? "this etcd" : `the etcd of ${truncatedList(without, 4)}`;
@@ -164,7 +171,7 @@ function noteMissingHashes(survey: MemberSurvey): string[] {
 }
 
 function noteUncomparedData(survey: MemberSurvey): string[] {
-  const failed = answeringMembers(survey)
+  const failed = respondingMembers(survey)
     .filter(([, { hash }]) => hash === undefined)
     .map(([name, { seen }]) => `${name}: ${seen}`);
   return [
@@ -178,7 +185,7 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
 /** Reports different patch versions. Different minor versions are refused by another check. */
 function notePatchVersions(observed: readonly ObservedMember[]): string[] {
   const known = observed.filter(({ version }) => version !== "");
-  if (haveSeveralVersions(observed) || new Set(known.map(({ version }) => version)).size <= 1) return [];
+  if (hasMixedVersions(observed) || new Set(known.map(({ version }) => version)).size <= 1) return [];
   return [
     `the etcd members run different versions: ${known.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
   ];

@@ -11,7 +11,7 @@ import { type NamedMember, confForJoining } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
-import { etcdConfOf, etcdOffSteps, setAsideStep } from "./plan.ts";
+import { etcdConfOf, disableEtcdSteps, setAsideStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -40,7 +40,7 @@ function preparingSteps(host: string, members: readonly ListedMember[], world: W
   const edit = editOfHostFile(host, file, (text) => confForJoining(text, members));
   const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";
   return [
-    ...etcdOffSteps(facts, host),
+    ...disableEtcdSteps(facts, host),
     ...(edit ? [fileEditStep(host, edit, title, [])] : []),
     ...(facts.etcdData ? [setAsideStep(host)] : []),
   ];

@@ -9,18 +9,18 @@ import { requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
-import { ownEndpoint } from "../../formats/etcd/manifest.ts";
+import { findOwnEndpoint } from "../../formats/etcd/manifest.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { FactsUnavailable, withRefusalContext } from "../../formats/text/refusal.ts";
 import { disableManifestSteps } from "../static-pods/plan.ts";
 
-export const serviceOffCommands = [unitCommand("disable --now", etcdUnit)];
+export const disableEtcdCommands = [unitCommand("disable --now", etcdUnit)];
 
 /** Plans to stop and disable etcd on the host, whether it runs as a service or as a static pod. */
-export function etcdOffSteps(facts: MasterFacts, host: string): Step[] {
+export function disableEtcdSteps(facts: MasterFacts, host: string): Step[] {
   if (!hasEtcdService(facts)) return disableManifestSteps(facts, host, etcdPod.manifest, etcdPod.port, false);
   const title = "etcd service off: stopped and disabled, until port 2379 is closed";
-  return [{ do: "stop-etcd-service", host, title, commands: serviceOffCommands }];
+  return [{ do: "stop-etcd-service", host, title, commands: disableEtcdCommands }];
 }
 
 export const setAsideStep = (host: string): Step => ({
@@ -49,7 +49,7 @@ export function snapshotEndpoint(host: string, world: World, change: Change): { 
   const { manifest } = requireMasterFacts(world, host).files;
   const endpoint =
     manifest &&
-    withRefusalContext(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
+    withRefusalContext(`${host}: ${etcdManifest}`, () => findOwnEndpoint(manifest.text, identityOf(host, change)));
   return {
     endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
     named: endpoint !== undefined,

@@ -1,7 +1,7 @@
 /** How the inventory changes when hosts leave: their names, their variables, and which hosts come first as CA holders. */
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { type InventoryFacts, hostVarsOf } from "../../cluster/inventory/facts.ts";
-import { editFolder } from "../../cluster/inventory/ignored-files.ts";
+import { editInventoryFolder } from "../../cluster/inventory/ignored-files.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import {
   type KnownHosts,
@@ -20,13 +20,13 @@ import type { EditedInventories, FirstOfGroup, LeavingIdentity } from "../../for
 import { type Inventories, joinInventories, namesInInventory } from "../../formats/inventory/files.ts";
 import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { noVarsFiles } from "../../formats/inventory/model/inventory.ts";
-import { type KeptGroup, formatGroups, groupsBesideEtcd } from "../../formats/inventory/model/leave-group.ts";
+import { type KeptGroup, formatGroups, nonEtcdGroups } from "../../formats/inventory/model/leave-group.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type Holding, findCaHolders, hasSameCertificate, keeperAfter } from "../ca-holders.ts";
+import { type CaCopy, findCaHolders, hasSameCertificate, caHolderAfter } from "../ca-holders.ts";
 
 /** The maximum number of hosts or paths that a step's title lists. */
-export const mostInTitle = 5;
+export const maxNamesInTitle = 5;
 
 export const leavesAsNode = (name: string, change: KnownHosts): boolean =>
   leavesAs(name, change, "node") && !leavesAs(name, change, "master");
@@ -45,11 +45,11 @@ export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
   });
 
 /** Returns the leaving hosts that will have no line left in the inventory. */
-export const leavingWholly = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
+export const fullyRemovedHosts = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
   leavingIdentities(change).filter((host) =>
     host.onlyEtcd
       ? !(host.name in stayingHosts(change)) &&
-        [...namesInInventory(all, host)].every((name) => groupsBesideEtcd(all, name).length === 0)
+        [...namesInInventory(all, host)].every((name) => nonEtcdGroups(all, name).length === 0)
       : host.keeps === undefined,
   );
 
@@ -57,33 +57,33 @@ const groupsLeftBy = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
   onlyEtcd ? "[etcd]" : keeps ? `every group but ${formatGroups(keeps)}` : "every group";
 
 /** Returns a title such as `take a out of every group and b out of [etcd]`. */
-export function takingOut(hosts: readonly LeavingIdentity[]): string {
+export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string {
   const rank = ({ onlyEtcd, keeps = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keeps.length);
   const sorted = hosts.toSorted((a, b) => rank(a) - rank(b));
-  const parts = [...groupBy(sorted, groupsLeftBy)].map(([where, some]) => {
-    const names = some.map(({ name }) => name);
-    return `${truncatedList(names, mostInTitle)} out of ${where}`;
+  const parts = [...groupBy(sorted, groupsLeftBy)].map(([where, members]) => {
+    const names = members.map(({ name }) => name);
+    return `${truncatedList(names, maxNamesInTitle)} out of ${where}`;
   });
   return `take ${parts.join(" and ")}`;
 }
 
 /** The CA holders are moved to the top of their groups only if a master or an etcd member leaves. */
-export const firstsWithout = (
+export const holdersToPutFirst = (
   names: readonly string[],
   change: KnownHosts,
   holders: readonly FirstOfGroup[],
 ): readonly FirstOfGroup[] => (names.every((name) => leavesAsNode(name, change)) ? [] : holders);
 
 /** Returns every name that the inventory uses for these hosts. */
-export function namesOfLeaving(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
+export function allInventoryNames(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
   const all = inventory.texts.read();
   return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(all, host)]));
 }
 
 /** Returns the leaving hosts' files and folders in `host_vars`, under every name that the inventory uses for them. */
-export function varsOfLeaving(inventory: InventoryFacts, change: Change): string[] {
+export function leavingHostVars(inventory: InventoryFacts, change: Change): string[] {
   if ((inventory.hostVars ?? []).length === 0) return [];
-  const names = namesOfLeaving(inventory, leavingWholly(inventory.texts.read(), change));
+  const names = allInventoryNames(inventory, fullyRemovedHosts(inventory.texts.read(), change));
   return hostVarsOf(inventory, new Set([...names, ...aliasesByHostVars(inventory, change)]));
 }
 
@@ -92,13 +92,13 @@ export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Se
   const { hosts } = texts.beside;
   if (hosts.size === 0) return new Set();
   const all = texts.read();
-  const byLines = joinInventories(all.files, noVarsFiles);
+  const withoutVars = joinInventories(all.files, noVarsFiles);
   const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in stayingHosts(change)));
-  const leaving = leavingWholly(all, change);
+  const leaving = fullyRemovedHosts(all, change);
   const isLeavingHost = anyHostMatcher(leaving);
   return new Set([
     ...leaving.flatMap((host) => {
-      const known = undefinedIfRefused(() => namesInInventory(byLines, host));
+      const known = undefinedIfRefused(() => namesInInventory(withoutVars, host));
       return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
     }),
     ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),
@@ -106,16 +106,16 @@ export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Se
 }
 
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
-  editFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));
+  editInventoryFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));
 
-export const authorityHolders = (world: World, change: Change): FirstOfGroup[] =>
+export const caHoldersByGroup = (world: World, change: Change): FirstOfGroup[] =>
   (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((name) => {
-    const keeper = keeperAfter(world, change, name);
-    return keeper === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(keeper, change) }];
+    const caHost = caHolderAfter(world, change, name);
+    return caHost === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(caHost, change) }];
   });
 
 export const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
-  firstsWithout(leavingHostNames(change), change, authorityHolders(world, change));
+  holdersToPutFirst(leavingHostNames(change), change, caHoldersByGroup(world, change));
 
 /**
  * Returns the hosts that must stay first in their groups when a master returns. The returning master may be first
@@ -124,10 +124,10 @@ export const holdersAfterRemoval = (world: World, change: Change): readonly Firs
 export function holdersAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
   const ofRemoval = holdersAfterRemoval(world, change);
   if (ofRemoval.length > 0) return ofRemoval;
-  return authorityHolders(world, change).filter(({ group }) => {
+  return caHoldersByGroup(world, change).filter(({ group }) => {
     const { holder, held } = findCaHolders(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
-    const isAsNew = ({ serial, certificate }: Holding): boolean =>
+    const isAsNew = ({ serial, certificate }: CaCopy): boolean =>
       serial === holder?.serial && hasSameCertificate(certificate, holder.certificate);
-    return !held.some((holding) => holding.host in returningMasters(change) && isAsNew(holding));
+    return !held.some((copy) => copy.host in returningMasters(change) && isAsNew(copy));
   });
 }

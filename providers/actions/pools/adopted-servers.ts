@@ -21,12 +21,15 @@ export function adoptedServers(facts: BalancerFacts, change: Change): { config: 
   if (added.length === 0) return { config: facts.config, added };
   const staying = Object.keys(establishedMasters(change));
   const others = (staying.length > 0 ? staying : leavingMasters(change)).map(identity);
-  const config = added.reduce<HaproxyConfig>((now, name) => addHostServers(now, identity(name), others), facts.config);
+  const config = added.reduce<HaproxyConfig>(
+    (current, name) => addHostServers(current, identity(name), others),
+    facts.config,
+  );
   return { config, added };
 }
 
 /** Returns the facts as they will be once this configuration is written and loaded. */
-export function balancerWith(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
+export function factsAfterReload(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
   const written = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
   return { ...facts, config: new HaproxyConfig(written), unloaded: false };
 }
@@ -36,7 +39,7 @@ export function withAdoptedServers(world: World, change: Change): World {
   if (!hasOperation(change, "adoption")) return world;
   const balancers = mapValues(world.balancers, (facts) =>
     isReachable(facts)
-      ? (undefinedIfRefused(() => balancerWith(facts, adoptedServers(facts, change).config)) ?? facts)
+      ? (undefinedIfRefused(() => factsAfterReload(facts, adoptedServers(facts, change).config)) ?? facts)
       : facts,
   );
   return { ...world, balancers };

@@ -1,6 +1,6 @@
 /** Drains servers of one haproxy: stops new connections to them, and waits for the open connections to close. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { drainScript, haproxyOutput, tellScript } from "../../cluster/haproxy/scripts.ts";
+import { drainScript, formatHaproxyOutput, runtimeCommandsScript } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, drainLimits, runtimeCommand } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
@@ -35,7 +35,7 @@ export async function drainServers(
   });
   const what =
     options.peers.length > 0 ? options.peers.join(", ") : options.servers.map(({ server }) => server).join(", ");
-  let left = "0";
+  let stillOpen = "0";
   const { code, lines } = await runWithProgress(
     remoteHostOf(context, name),
     script,
@@ -43,16 +43,16 @@ export async function drainServers(
     (line) => {
       const [, sessions, after] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
       if (sessions === undefined) return;
-      left = sessions;
+      stillOpen = sessions;
       if (sessions !== "0")
         context.say(
           `${name}: no new connections to ${what}; ${openConnections(sessions)} after ${after ?? ""} s of at most ${seconds}`,
         );
     },
   );
-  if (code !== 0) throw new Error(`${name}: draining ${what} failed:\n${haproxyOutput(lines.join("\n"))}`);
-  if (left !== "0")
-    context.say(`${name}: ${openConnections(left)} to ${what} at the end of the wait; the API ends them itself`);
+  if (code !== 0) throw new Error(`${name}: draining ${what} failed:\n${formatHaproxyOutput(lines.join("\n"))}`);
+  if (stillOpen !== "0")
+    context.say(`${name}: ${openConnections(stillOpen)} to ${what} at the end of the wait; the API ends them itself`);
 }
 const openConnections = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
 
@@ -67,7 +67,7 @@ export async function undrainServers(
   const commands = drained.map((server) => runtimeCommand(facts, server, "ready"));
   const options = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
   const result = await requireChangeAllowed(context)
-    .then(() => remoteHostOf(context, name).run(tellScript(facts.socket, commands), options))
+    .then(() => remoteHostOf(context, name).run(runtimeCommandsScript(facts.socket, commands), options))
     .catch((error: unknown) => error);
   if (result instanceof Error)
     context.say(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);

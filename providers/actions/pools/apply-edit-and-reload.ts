@@ -4,8 +4,8 @@ import { unitShell } from "../../cluster/haproxy/probe.ts";
 import {
   type ExpectedServer,
   balancerExitCodes,
-  haproxyOutput,
-  proofScript,
+  formatHaproxyOutput,
+  verifyBalancerScript,
   reloadScript,
 } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../../cluster/haproxy/server-state.ts";
@@ -15,7 +15,7 @@ import type { FileReplacement } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { undrainServers } from "./apply-drain.ts";
-import { haproxySettings, proofSeconds } from "./collect.ts";
+import { haproxySettings, verifySeconds } from "./collect.ts";
 
 export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: what }));
@@ -29,7 +29,7 @@ interface DroppedServers {
 }
 
 /** On failure, restores the old files and throws an error that describes both the failure and the rollback. */
-export async function editLoadProve(
+export async function editAndReload(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
@@ -45,10 +45,10 @@ export async function editLoadProve(
       await editCheckedFile(context, name, facts, edit);
       done.push(edit);
     }
-    const isEarly = leaving.loaded !== undefined && facts.stats !== undefined;
-    await loadAndProve(context, name, facts, isEarly ? wanted.filter(({ be }) => be !== "up") : wanted, "load");
+    const isTwoPhase = leaving.loaded !== undefined && facts.stats !== undefined;
+    await loadAndVerify(context, name, facts, isTwoPhase ? wanted.filter(({ be }) => be !== "up") : wanted, "load");
     leaving.loaded?.();
-    if (isEarly) await loadAndProve(context, name, facts, wanted, "look");
+    if (isTwoPhase) await loadAndVerify(context, name, facts, wanted, "look");
   } catch (error) {
     if (done.length === 0) {
       await undrainServers(context, name, facts, leaving.drained);
@@ -56,11 +56,11 @@ export async function editLoadProve(
     }
     // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
-    const why = messageOf(error);
-    context.say(`not proved, putting back what was there: ${why}`);
-    const again = await restoreOldFiles(context, name, facts, done, leaving);
+    const reason = messageOf(error);
+    context.say(`not proved, putting back what was there: ${reason}`);
+    const rollback = await restoreOldFiles(context, name, facts, done, leaving);
     const kept = done.map(({ before }) => keptCopyPath(context, before.path)).join(", ");
-    throw new Error(`${name}: the edit was ${again}\nWhy: ${why}\nWhat was there is kept in ${kept}`, {
+    throw new Error(`${name}: the edit was ${rollback}\nWhy: ${reason}\nWhat was there is kept in ${kept}`, {
       cause: error,
     });
   }
@@ -80,38 +80,38 @@ function editCheckedFile(
 }
 
 /** @throws Error with the output of the failed reload, or with the expectations that were not met in time */
-export async function loadAndProve(
+export async function loadAndVerify(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
   wanted: readonly ExpectedServer[],
-  how: "load" | "look",
+  mode: "load" | "look",
   first = "",
 ): Promise<void> {
   const settings = haproxySettings(context, name);
-  const script = proofScript({
+  const script = verifyBalancerScript({
     service: settings.service,
     api: apiThroughBalancer(settings, facts),
     address: settings.address,
     standbyFor: facts.standbyFor,
     socket: facts.stats === undefined ? "" : facts.socket,
     wanted,
-    seconds: proofSeconds,
+    seconds: verifySeconds,
     first:
-      how === "load"
+      mode === "load"
         ? { script: reloadScript(settings.service, settings.restart), reloads: true }
         : { script: first, reloads: false },
   });
   const { code, stdout } = await remoteHostOf(context, name).run(script, {
-    what: how === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
-    deadline: proofSeconds + 120,
+    what: mode === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
+    deadline: verifySeconds + 120,
     ok: [0, ...Object.values(balancerExitCodes)],
   });
   if (code === 0) return;
   if (code === balancerExitCodes.unproved)
-    throw new Error(`${name}: not proved within ${proofSeconds} s:\n${haproxyOutput(stdout)}`);
+    throw new Error(`${name}: not proved within ${verifySeconds} s:\n${formatHaproxyOutput(stdout)}`);
   throw new Error(
-    `${name}: ${code === balancerExitCodes.reload ? "haproxy was not loaded anew" : "haproxy refused"}:\n${haproxyOutput(stdout)}`,
+    `${name}: ${code === balancerExitCodes.reload ? "haproxy was not loaded anew" : "haproxy refused"}:\n${formatHaproxyOutput(stdout)}`,
   );
 }
 
@@ -138,16 +138,16 @@ async function restoreOldFiles(
   const wereUp = gone.filter((server) => isServerUp(facts.stats ?? [], server));
   const wanted = expectServers("up", wereUp);
   try {
-    await loadAndProve(context, name, facts, wanted, "load");
+    await loadAndVerify(context, name, facts, wanted, "load");
     await undrainServers(context, name, facts, drained); // A state file may have preserved the drain.
     return "taken back, and the old configuration is loaded and proved again";
   } catch (error) {
-    const why = messageOf(error);
+    const reason = messageOf(error);
     await undrainServers(context, name, facts, drained);
-    const runsOn = await loadAndProve(context, name, facts, wanted, "look").then(
+    const liveState = await loadAndVerify(context, name, facts, wanted, "look").then(
       () => "haproxy runs on as before, which is proved",
-      (still: unknown) => `what runs is not proved either: ${messageOf(still)}`,
+      (cause: unknown) => `what runs is not proved either: ${messageOf(cause)}`,
     );
-    return `taken back: the old files are in place, but could not be loaded:\n${why}\n${runsOn}`;
+    return `taken back: the old files are in place, but could not be loaded:\n${reason}\n${liveState}`;
   }
 }

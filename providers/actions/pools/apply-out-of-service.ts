@@ -1,23 +1,23 @@
 /** Takes a remaining master out of service in every load balancer while its API restarts, then puts it back. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { tellScript } from "../../cluster/haproxy/scripts.ts";
+import { runtimeCommandsScript } from "../../cluster/haproxy/scripts.ts";
 import {
   canSetState,
   peersOf,
   runtimeCommand,
-  serviceEdits,
-  switchableLines,
+  serverStateEdits,
+  toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
-import { balancerTurns } from "../../engine/lifecycle/declared-resources.ts";
+import { balancerBatches } from "../../engine/lifecycle/declared-resources.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { acknowledgedSections, identityAtBalancer } from "../../engine/model/pools.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { runConcurrently, withWorkBeside } from "../../remote/machine/concurrently.ts";
+import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers } from "./apply-drain.ts";
-import { editLoadProve, expectServers, loadAndProve } from "./apply-edit-and-reload.ts";
-import { awaitOthersUp, lookAtBalancer } from "./collect.ts";
+import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
+import { awaitOthersUp, queryBalancer } from "./collect.ts";
 
 /**
  * Takes a master out of all haproxies, and waits for its connections on all of them at once. Reloads are staggered.
@@ -31,13 +31,15 @@ export async function takeOutOfPools(
 ): Promise<void> {
   const touched: string[] = [];
   try {
-    await withWorkBeside(async (begin) => {
+    await withBackgroundTasks(async (begin) => {
       begin(meanwhile);
       const reloads = new Map<string, () => Promise<void>>();
-      for (const { name, facts } of await lookAtBalancers(context, names)) {
+      for (const { name, facts } of await queryBalancers(context, names)) {
         const identity = identityAtBalancer(facts, node.name, context.change);
-        const lone = acknowledgedSections(facts, identity, context.change);
-        const lines = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
+        const loneSections = acknowledgedSections(facts, identity, context.change);
+        const lines = toggleableApiLines(facts.config, identity).filter(
+          ({ section }) => !loneSections.includes(section),
+        );
         if (lines.length === 0) continue;
         const others = await awaitOthersUp(context, name, facts, lines);
         const peers = peersOf(lines, identity);
@@ -48,12 +50,12 @@ export async function takeOutOfPools(
           begin(() => drainServers(context, name, facts, { servers: lines, peers, then }));
           continue;
         }
-        const edits = serviceEdits(name, facts, identity, true, lone);
+        const edits = serverStateEdits(name, facts, identity, true, loneSections);
         const wanted = [...expectServers("out", lines), ...expectServers("up", others)];
         const loaded = () => begin(() => drainServers(context, name, facts, { servers: [], peers, then: [] }));
         reloads.set(name, async () => {
           if (edits.length === 0) loaded();
-          else await editLoadProve(context, name, facts, edits, wanted, { gone: [], drained: [], loaded });
+          else await editAndReload(context, name, facts, edits, wanted, { gone: [], drained: [], loaded });
           touched.push(name);
         });
       }
@@ -68,7 +70,7 @@ export async function takeOutOfPools(
 
 /** @param reloads maps the name of each load balancer to the function that reloads it */
 async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
-  for (const turn of balancerTurns([...reloads.keys()], context.change.settings)) {
+  for (const turn of balancerBatches([...reloads.keys()], context.change.settings)) {
     await requireChangeAllowed(context);
     await runConcurrently(turn, turn.length, async (name) => reloads.get(name)?.());
   }
@@ -80,14 +82,14 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
     await requireChangeAllowed(context);
     await putBackInPools(context, name, node);
   } catch (error) {
-    const why = messageOf(error);
-    context.say(`${name}: ${node.name} could not be put back into the pools (${why}): run \`pulumi up\` again`);
+    const reason = messageOf(error);
+    context.say(`${name}: ${node.name} could not be put back into the pools (${reason}): run \`pulumi up\` again`);
   }
 }
 
 /** Puts a master back into service in one load balancer, and verifies that its servers are UP. */
 export async function putBackInPools(context: StepContext, name: string, node: HostIdentity): Promise<void> {
-  await returnToPools(context, name, await lookAtBalancer(context, name), node);
+  await returnToPools(context, name, await queryBalancer(context, name), node);
 }
 
 /** Puts a master back into all haproxies. Those that need a reload take turns, and the others run concurrently. */
@@ -96,25 +98,25 @@ export async function putBackInAllPools(
   names: readonly string[],
   node: HostIdentity,
 ): Promise<void> {
-  const balancers = await lookAtBalancers(context, names);
+  const balancers = await queryBalancers(context, names);
   await requireChangeAllowed(context);
-  await withWorkBeside(async (begin) => {
+  await withBackgroundTasks(async (begin) => {
     const reloads = new Map<string, () => Promise<void>>();
     for (const { name, facts } of balancers) {
-      const edits = serviceEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
-      const comesIn = () => returnToPools(context, name, facts, node);
-      if (edits.length > 0 || !canSetState(facts)) reloads.set(name, comesIn);
-      else begin(comesIn);
+      const edits = serverStateEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
+      const putBack = () => returnToPools(context, name, facts, node);
+      if (edits.length > 0 || !canSetState(facts)) reloads.set(name, putBack);
+      else begin(putBack);
     }
     await reloadInTurns(context, reloads);
   });
 }
 
-const lookAtBalancers = (
+const queryBalancers = (
   context: StepContext,
   names: readonly string[],
 ): Promise<{ readonly name: string; readonly facts: BalancerFacts }[]> =>
-  Promise.all(names.map(async (name) => ({ name, facts: await lookAtBalancer(context, name) })));
+  Promise.all(names.map(async (name) => ({ name, facts: await queryBalancer(context, name) })));
 
 async function returnToPools(
   context: StepContext,
@@ -123,13 +125,13 @@ async function returnToPools(
   node: HostIdentity,
 ): Promise<void> {
   const identity = identityAtBalancer(facts, node.name, context.change);
-  const lines = switchableLines(facts.config, identity);
+  const lines = toggleableApiLines(facts.config, identity);
   if (lines.length === 0) return;
   const weighted = lines.filter(({ weightless }) => !weightless);
-  const back = expectServers("up", weighted);
-  const edits = serviceEdits(name, facts, identity, false);
+  const expected = expectServers("up", weighted);
+  const edits = serverStateEdits(name, facts, identity, false);
   // Without a runtime socket, reload even if nothing is edited. An interrupted run may have skipped the reload.
-  if (edits.length > 0 || !canSetState(facts)) return editLoadProve(context, name, facts, edits, back);
+  if (edits.length > 0 || !canSetState(facts)) return editAndReload(context, name, facts, edits, expected);
   const commands = lines.map((line) => runtimeCommand(facts, line, "ready"));
-  await loadAndProve(context, name, facts, back, "look", tellScript(facts.socket, commands));
+  await loadAndVerify(context, name, facts, expected, "look", runtimeCommandsScript(facts.socket, commands));
 }

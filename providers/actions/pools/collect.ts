@@ -1,15 +1,15 @@
 /** Queries the current state of one haproxy during a step. */
-import { type BalancerFacts, balancerFacts } from "../../cluster/haproxy/facts.ts";
+import { type BalancerFacts, parseBalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../../cluster/haproxy/probe.ts";
 import { type PoolServer, isRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
-import { askAtApiPort } from "../../engine/model/api-ports.ts";
+import { probeBalancerApi } from "../../engine/model/api-ports.ts";
 import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 
 /** The time, in seconds, within which a load balancer must reach the expected state. */
-export const proofSeconds = 30;
+export const verifySeconds = 30;
 
 export const haproxySettings = (context: StepContext, name: string) => {
   const entry = context.change.settings.loadBalancers[name];
@@ -17,13 +17,13 @@ export const haproxySettings = (context: StepContext, name: string) => {
   return entry;
 };
 
-export async function lookAtBalancer(context: StepContext, name: string): Promise<BalancerFacts> {
+export async function queryBalancer(context: StepContext, name: string): Promise<BalancerFacts> {
   const entry = haproxySettings(context, name);
-  const facts = await askAtApiPort(entry, context.change, async (api) => {
+  const facts = await probeBalancerApi(entry, context.change, async (api) => {
     const probe = balancerProbe(balancerProbeOptions(entry, context.change, api));
     const options = { what: `looking at ${name}`, deadline: 60, limit: 2 ** 25, ok: "any" } as const;
     const { stdout } = await remoteHostOf(context, name).ask(probe, options);
-    return balancerFacts(stdout, entry.config, api);
+    return parseBalancerFacts(stdout, entry.config, api);
   });
   if (facts.config.files.length === 0)
     throw new Error(`${name}: its configuration could not be read (${facts.filesSeen})`);
@@ -35,24 +35,25 @@ export async function awaitOthersUp(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  going: readonly PoolServer[],
+  leaving: readonly PoolServer[],
 ): Promise<readonly PoolServer[]> {
   const same = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
   const others = serverEntries(facts.config).filter(
     (server) =>
       !server.disabled &&
-      going.some((goes) => goes.section === server.section) &&
-      !going.some((goes) => same(goes, server)),
+      leaving.some((target) => target.section === server.section) &&
+      !leaving.some((target) => same(target, server)),
   );
   if (facts.stats === undefined) return [];
   let rows = facts.stats;
-  await pollUntilDone(context, `${name}: another server of each pool is UP`, proofSeconds, async () => {
+  await pollUntilDone(context, `${name}: another server of each pool is UP`, verifySeconds, async () => {
     const isDown = (server: PoolServer) => rows.some((row) => isRowOf(row, server) && row.status.startsWith("DOWN"));
-    const alone = going.filter(
-      (goes) => !isDown(goes) && !others.some((server) => server.section === goes.section && isServerUp(rows, server)),
+    const alone = leaving.filter(
+      (target) =>
+        !isDown(target) && !others.some((server) => server.section === target.section && isServerUp(rows, server)),
     );
     if (alone.length === 0) return { done: undefined };
-    rows = (await lookAtBalancer(context, name)).stats ?? [];
+    rows = (await queryBalancer(context, name)).stats ?? [];
     return { seen: alone.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
   });
   return others.filter((server) => isServerUp(rows, server));

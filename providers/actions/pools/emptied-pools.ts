@@ -16,7 +16,7 @@ import type { HaproxySettings } from "../../formats/settings.ts";
  * API's if it receives the traffic of the API port, and no pool with a remaining master receives that traffic too.
  * @param config the haproxy configuration, including the server lines that the change adds first
  */
-export function dispensableSections(
+export function emptiableSections(
   config: HaproxyConfig,
   facts: BalancerFacts,
   settings: HaproxySettings,

@@ -1,5 +1,10 @@
 /** Plans to take a remaining master out of the pools for a while, and to put it back. */
-import { canSetState, runtimeCommand, serviceEdits, switchableLines } from "../../cluster/haproxy/server-state.ts";
+import {
+  canSetState,
+  runtimeCommand,
+  serverStateEdits,
+  toggleableApiLines,
+} from "../../cluster/haproxy/server-state.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -23,13 +28,13 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
 export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
   const facts = requireBalancerFacts(world, change, balancer);
   const node = identityAtBalancer(facts, name, change);
-  const lone = acknowledgedSections(facts, node, change);
+  const loneSections = acknowledgedSections(facts, node, change);
   if (!canSetState(facts)) {
-    serviceEdits(balancer, facts, node, true, lone);
+    serverStateEdits(balancer, facts, node, true, loneSections);
     return "`disabled` on its server lines, reload";
   }
-  return switchableLines(facts.config, node)
-    .filter(({ section }) => !lone.includes(section))
+  return toggleableApiLines(facts.config, node)
+    .filter(({ section }) => !loneSections.includes(section))
     .map((entry) => runtimeCommand(facts, entry, "drain"))
     .join("; ");
 }
@@ -41,7 +46,7 @@ export function poolsToLeave(name: string, world: World, change: Change): string
   const after = afterReturn(change);
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);
-    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+    const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
     // A pending reload runs first, and resets any state that was set through the runtime socket.
     return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
   });

@@ -7,7 +7,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { planBalancer } from "./plan.ts";
 
@@ -23,16 +23,16 @@ export function planBalancerReturn(
   world: World,
   change: Change,
   balancer: string,
-  knownLines: KnownLines,
+  knownLines: RecordedLines,
   names: readonly string[],
 ): BalancerReturn {
-  const none = (why: string): BalancerReturn => ({
+  const noStep = (reason: string): BalancerReturn => ({
     step: undefined,
-    missing: Object.fromEntries(names.map((name) => [name, why])),
+    missing: Object.fromEntries(names.map((name) => [name, reason])),
   });
   const facts = world.balancers[balancer];
-  if (!isReachable(facts)) return none(facts?.unreachable ?? "it was not looked at");
-  if (facts.config.files.length === 0) return none(`its configuration could not be read (${facts.filesSeen})`);
+  if (!isReachable(facts)) return noStep(facts?.unreachable ?? "it was not looked at");
+  if (facts.config.files.length === 0) return noStep(`its configuration could not be read (${facts.filesSeen})`);
   // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
   const masters = filterKeys(world.hosts, (name) => names.includes(name));
   try {
@@ -41,26 +41,26 @@ export function planBalancerReturn(
     const texts = new Map(balance?.edits.map((edit) => [edit.before.path, edit.after]));
     const config = facts.config.withTexts(({ path, text }) => texts.get(path) ?? text);
     const missing = names.flatMap((name): [string, string][] => {
-      const why = whyServersMissing(config, knownLines, identityAtBalancer(facts, name, change), world.hosts[name]);
-      return why === undefined ? [] : [[name, why]];
+      const reason = reasonLinesMissing(config, knownLines, identityAtBalancer(facts, name, change), world.hosts[name]);
+      return reason === undefined ? [] : [[name, reason]];
     });
     return { step: balance, missing: Object.fromEntries(missing) };
   } catch (error) {
-    if (error instanceof Refusal) return none(error.message);
+    if (error instanceof Refusal) return noStep(error.message);
     throw error;
   }
 }
 
 /** Returns undefined if the host has all its server lines. */
-function whyServersMissing(
+function reasonLinesMissing(
   config: HaproxyConfig,
-  knownLines: KnownLines,
+  knownLines: RecordedLines,
   host: HostIdentity,
   facts: World["hosts"][string] | undefined,
 ): string | undefined {
   try {
-    const whole = restoreHostServers(config, knownLines, host).restored.length === 0;
-    if (whole && hostServerEntries(config, host).length > 0) return undefined;
+    const isComplete = restoreHostServers(config, knownLines, host).restored.length === 0;
+    if (isComplete && hostServerEntries(config, host).length > 0) return undefined;
   } catch (error) {
     if (error instanceof Refusal) return error.message;
     throw error;

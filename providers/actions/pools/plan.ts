@@ -21,21 +21,21 @@ import {
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { describeListEdit, noHostLeaves, requireBalancerFacts } from "../../engine/model/planner.ts";
-import { identityAtBalancer, serverOf, serversBesideNodes } from "../../engine/model/pools.ts";
+import { identityAtBalancer, serverOf, serversSharingNodePools } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { type FileReplacement, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { apiLines, dropHostServers, hostServerEntries, isApiLine, serverEntries } from "../../formats/haproxy/edit.ts";
-import { templatesIn } from "../../formats/haproxy/other-routes.ts";
-import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { findServerTemplates } from "../../formats/haproxy/other-routes.ts";
+import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { addressPart } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
-import { adoptedServers, balancerWith } from "./adopted-servers.ts";
-import { dispensableSections } from "./emptied-pools.ts";
+import { adoptedServers, factsAfterReload } from "./adopted-servers.ts";
+import { emptiableSections } from "./emptied-pools.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -102,7 +102,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
 
 /** Refuses a name that resolves to both a leaving host and other hosts. Its line can be neither kept nor removed. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
-  const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
+  const lines = [...serverEntries(facts.config), ...findServerTemplates(facts.config)];
   for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
     const addresses = addressesAtBalancer(facts, address);
     for (const { file, line, section, address: written } of lines) {
@@ -125,7 +125,7 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
  * @param knownLines the last known positions of the remaining masters' server lines
  */
 export const planBalancer =
-  (balancer: string, knownLines: KnownLines = {}): Planner =>
+  (balancer: string, knownLines: RecordedLines = {}): Planner =>
   (world, change): Step[] => {
     const settings = change.settings.loadBalancers[balancer];
     if (settings?.kind !== "haproxy") return [];
@@ -141,14 +141,14 @@ export const planBalancer =
     if (!isServing || (added.length === 0 && !(adopts && facts.unloaded))) return balanceSteps(pools, facts, change);
     return [
       ...balanceSteps({ ...pools, back: [] }, facts, withLeaving(change, {})),
-      ...balanceSteps({ ...pools, added: [] }, balancerWith(facts, config), change),
+      ...balanceSteps({ ...pools, added: [] }, factsAfterReload(facts, config), change),
     ];
   };
 
 interface PoolsToPlan {
   readonly balancer: string;
   readonly settings: HaproxySettings;
-  readonly knownLines: KnownLines;
+  readonly knownLines: RecordedLines;
   /** The masters whose lost server lines are restored. */
   readonly back: readonly string[];
   /** The configuration after adding the adopted masters, which are listed in `added`. */
@@ -165,7 +165,7 @@ function balanceSteps(
   const { config, dropped, peers, takesOut, emptied } = withRefusalContext(balancer, () =>
     withoutLeavingServers(grown, facts, settings, change),
   );
-  const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
+  const after = back.reduce((current, name) => withLostLines(current, facts, knownLines, name, change), config);
   const edits = editsBetween(facts, after);
   if (edits.length === 0 && !hasStaleServers(facts)) return [];
   const wait = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
@@ -183,7 +183,10 @@ function balanceSteps(
       peers,
       gone: dropped.map(serverOf),
       ...(emptied.length > 0 && { emptied }),
-      up: [...expectedUp(after, facts, change), ...serversBesideNodes(facts, change).flatMap(({ others }) => others)],
+      up: [
+        ...expectedUp(after, facts, change),
+        ...serversSharingNodePools(facts, change).flatMap(({ others }) => others),
+      ],
       commands: [
         ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
         checkCommand(facts),
@@ -202,9 +205,9 @@ function titleOf(
   const load = `${restart ? "restart" : "reload"} ${service}`;
   if (!edits) return `${load}: it still runs without the last edit`;
   const lines = describeListEdit({ added, dropped: takesOut }, "the pools");
-  const again = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
-  const proof = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
-  return [lines, again, load, proof].filter((part) => part !== "").join(", ");
+  const restored = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
+  const verification = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
+  return [lines, restored, load, verification].filter((part) => part !== "").join(", ");
 }
 
 function withoutLeavingServers(
@@ -215,7 +218,7 @@ function withoutLeavingServers(
 ): { config: HaproxyConfig; dropped: PoolServer[]; peers: string[]; takesOut: string[]; emptied: readonly string[] } {
   refuseSharedNames(facts, change);
   refuseUnknownNames(facts, change);
-  const emptied = dispensableSections(before, facts, settings, change);
+  const emptied = emptiableSections(before, facts, settings, change);
   let config = before;
   const dropped: PoolServer[] = [];
   const peers: string[] = [];
@@ -237,7 +240,7 @@ function hasUnloadedEdit(world: World, balancer: string): boolean {
 }
 
 /** Returns the remaining, ready masters that have lost a server line which can be restored. */
-function mastersWithLostLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
+function mastersWithLostLines(world: World, change: Change, balancer: string, knownLines: RecordedLines): string[] {
   const facts = world.balancers[balancer];
   if (Object.entries(knownLines).length === 0 || !isReachable(facts) || facts.config.files.length === 0) return [];
   return stayingMasters(change).filter((name) => {
@@ -269,7 +272,7 @@ function hasStaleServers(facts: BalancerFacts): boolean {
 export function withLostLines(
   config: HaproxyConfig,
   facts: BalancerFacts,
-  knownLines: KnownLines,
+  knownLines: RecordedLines,
   name: string,
   change: Change,
 ): HaproxyConfig {

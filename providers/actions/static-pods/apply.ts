@@ -1,5 +1,5 @@
 /** Stops and starts static pods by moving their manifests out of the pods directory and back. */
-import { clusterFacts } from "../../cluster/api/facts.ts";
+import { parseClusterFacts } from "../../cluster/api/facts.ts";
 import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
@@ -48,13 +48,13 @@ export async function waitForPort(
   wanted: "open" | "closed",
 ): Promise<void> {
   const host = remoteHostOf(context, name);
-  const ask = async (): Promise<{ done: true } | { seen: string }> => {
+  const check = async (): Promise<{ done: true } | { seen: string }> => {
     const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
     const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
     const isOpen = stdout.trim() !== "";
     return isOpen === (wanted === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
   };
-  await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, ask, shortPause);
+  await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, check, shortPause);
 }
 
 /** Stops a static pod. If `step.lease` is set, also waits until other masters hold the controllers' leases. */
@@ -69,7 +69,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     "other masters hold the controllers' leases",
     120,
     async () => {
-      const leases = await lookAtLeases(context);
+      const leases = await queryLeases(context);
       const leader = leavingLeader(leases, context.change);
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
@@ -79,8 +79,8 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
   context.say(`the controllers' lease is with ${holders.join(" and ")}`);
 }
 
-async function lookAtLeases(context: StepContext): Promise<Leases> {
+async function queryLeases(context: StepContext): Promise<Leases> {
   const [first = ""] = stayingMasters(context.change);
   const stdout = await queryOutput(context, first, leasesProbe(), "asking who holds the controllers' leases", 60);
-  return withDeclaredNames(clusterFacts(stdout), context.change).controllers;
+  return withDeclaredNames(parseClusterFacts(stdout), context.change).controllers;
 }

@@ -15,7 +15,7 @@ const readinessScript = (port: ApiPort): string =>
   `${port === "api" ? `${apiPortShell}port=$(api_port)` : `port=${port}`}
 for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;
 
-export async function askReadiness(
+export async function queryReadiness(
   context: StepContext,
   host: string,
   port: ApiPort,
@@ -24,7 +24,7 @@ export async function askReadiness(
   return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
-export async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
+export async function findListeningPid(context: StepContext, name: string, port: number): Promise<string> {
   const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
   return (await queryOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
 }

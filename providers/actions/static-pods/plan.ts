@@ -34,21 +34,21 @@ export function leaseNotHandedOver(
 export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
   leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
-export const answeringLeavers = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
+export const reachableLeavingMasters = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
   leavingMasters(change).flatMap((host) => {
     const facts = leavingMasterFacts(world, change, host);
     return facts === undefined ? [] : [{ host, facts }];
   });
 
 export const planStaticPods: Planner = (world, change) =>
-  answeringLeavers(world, change).flatMap(({ host, facts }) =>
+  reachableLeavingMasters(world, change).flatMap(({ host, facts }) =>
     disableManifestSteps(facts, host, apiPod.manifest, facts.apiPort, false).map((step) => ({
       ...step,
       commands: [withdrawCommands(leavingHosts(change)[host]?.address ?? host), ...(step.commands ?? [])],
     })),
   );
 
-export const isPodOn = (facts: MasterFacts, manifest: string, port: number): boolean =>
+export const isStaticPodActive = (facts: MasterFacts, manifest: string, port: number): boolean =>
   facts.pods.includes(manifest) || facts.listeners.some((listener) => listener.port === port);
 
 export function disableManifestSteps(
@@ -58,8 +58,8 @@ export function disableManifestSteps(
   port: number,
   lease: boolean,
 ): Step[] {
-  if (!isPodOn(facts, manifest, port)) return [];
-  const there = facts.pods.includes(manifest);
+  if (!isStaticPodActive(facts, manifest, port)) return [];
+  const hasManifest = facts.pods.includes(manifest);
   const what =
     { [controllersPod.manifest]: "controllers", [apiPod.manifest]: "API", [etcdPod.manifest]: "etcd pod" }[manifest] ??
     manifest;
@@ -70,10 +70,10 @@ export function disableManifestSteps(
       manifest,
       port,
       lease,
-      title: there
+      title: hasManifest
         ? `${what} off: ${manifest} to disabled/, until port ${port} is closed${lease ? " and other masters hold the controllers' leases" : ""}`
         : `wait until port ${port} of the ${what} is closed`,
-      commands: there ? disableManifestCommands(manifest) : [],
+      commands: hasManifest ? disableManifestCommands(manifest) : [],
     },
   ];
 }

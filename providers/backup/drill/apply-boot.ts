@@ -4,25 +4,25 @@ import {
   apiStartScript,
   etcdStartScript,
   memoryUsedScript,
-  namesScript,
-  programTrialScript,
-  publishedAuthoritiesScript,
+  writeHostsFileScript,
+  programVersionScript,
+  publishedCasScript,
   snapshotRestoreScript,
   startExitCodes,
   unpackScript,
-  withPrograms,
+  withDrillPath,
 } from "../../cluster/drill/boot-scripts.ts";
-import { type MasterBoot, type MemberBoot, networkOfBoot } from "../../cluster/drill/boot-settings.ts";
-import { requireSnapshotOf } from "../../cluster/drill/certificates.ts";
+import { type MasterBoot, type MemberBoot, planSandboxNetwork } from "../../cluster/drill/boot-settings.ts";
+import { requireSameCluster } from "../../cluster/drill/certificates.ts";
 import {
   type CountedObjects,
-  countingSeconds,
+  countTimeoutSeconds,
   objectsProbe,
   parseObjects,
-  unreadKinds,
+  describeUnreadKinds,
 } from "../../cluster/drill/objects.ts";
 import { drillProgramNames } from "../../cluster/drill/programs.ts";
-import { lastWordsIn } from "../../cluster/master/crash-log.ts";
+import { lastErrorIn } from "../../cluster/master/crash-log.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { parseCount } from "../../formats/etcd/etcdctl-output.ts";
@@ -32,14 +32,14 @@ import { waitSeconds } from "../../remote/machine/clock.ts";
 import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
 import type { FoundPrograms } from "./apply-programs.ts";
 import { type Sandbox, type SandboxCommand, inSandbox } from "./apply-sandbox.ts";
-import { type OpenedArchive, type ProvedBackup, openProvedBackup } from "./collect-set.ts";
+import { type OpenedArchive, type CheckedDrillFile, openDrillFile } from "./collect-set.ts";
 
-export interface BootOrder {
+export interface BootInput {
   readonly master: MasterBoot & OpenedArchive;
   readonly member: MemberBoot & OpenedArchive;
   /** The URL at which the master connects to the etcd member. */
   readonly memberUrl: string;
-  readonly snapshot: ProvedBackup;
+  readonly snapshot: CheckedDrillFile;
   readonly programs: FoundPrograms;
   readonly opening: DecryptionOptions;
   /** The object counts of the live cluster, if it is reachable. */
@@ -61,25 +61,25 @@ export interface BootResult {
 const mebibyte = 2 ** 20;
 
 /** @throws Refusal if the backups do not boot, or if this machine cannot run the drill */
-export function bootBackups(order: BootOrder): Promise<BootResult> {
-  const { master, member, memberUrl, snapshot, programs } = order;
+export function bootBackups(input: BootInput): Promise<BootResult> {
+  const { master, member, memberUrl, snapshot, programs } = input;
   const files = master.unpacked + member.unpacked + 2 * snapshot.bytes;
   requireMemory(files + 768 * mebibyte);
-  const { addresses, hosts } = networkOfBoot(master, member, memberUrl);
+  const { addresses, hosts } = planSandboxNetwork(master, member, memberUrl);
   // The extra space covers the 128 MiB that etcd preallocates for its log.
   return inSandbox({ bytes: files + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
-    const versions = await tryPrograms(sandbox, programs);
+    const versions = await checkPrograms(sandbox, programs);
     const started = performance.now();
-    await unpackArchives(sandbox, order, hosts);
-    const revision = await restoreEtcd(sandbox, order);
-    order.say(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
+    await unpackArchives(sandbox, input, hosts);
+    const revision = await restoreEtcd(sandbox, input);
+    input.say(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
     await startProgram(sandbox, `the API of ${master.backup.host}`, secondsFor(300, snapshot), (limit) =>
       apiStartScript(master, limit),
     );
     const seconds = Math.round((performance.now() - started) / 100) / 10;
-    order.say(`the API is ready after ${seconds} s; reading its objects`);
-    const objects = await readObjects(sandbox, order);
-    const used = await requireDone(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
+    input.say(`the API is ready after ${seconds} s; reading its objects`);
+    const objects = await readObjects(sandbox, input);
+    const used = await runOrFail(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
     const memory = 1024 * sumOf(used.match(/-?\d{1,12}/g) ?? [], Number);
     return { seconds, revision, objects, memory, versions };
   });
@@ -95,23 +95,23 @@ function requireMemory(need: number): void {
 }
 
 /** Returns a timeout of `base` seconds, plus one second for every 5 MiB of the file. */
-const secondsFor = (least: number, { bytes }: ProvedBackup): number => least + Math.ceil(bytes / (5 * mebibyte));
+const secondsFor = (base: number, { bytes }: CheckedDrillFile): number => base + Math.ceil(bytes / (5 * mebibyte));
 
 /** Runs a script and returns its output. @throws Refusal with the last lines of output if the script fails */
-async function requireDone(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
+async function runOrFail(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
   const { code, output } = await sandbox(script, command);
   if (code === 0) return output;
-  throw new Refusal("drill-failed", `${command.what} failed: ${lastWordsIn(output) || `exit ${code}`}`);
+  throw new Refusal("drill-failed", `${command.what} failed: ${lastErrorIn(output) || `exit ${code}`}`);
 }
 
-async function tryPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise<string[]> {
+async function checkPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise<string[]> {
   const versions: string[] = [];
   for (const name of drillProgramNames) {
-    const { code, output } = await sandbox(programTrialScript(name), { what: `trying ${name}`, deadline: 120 });
+    const { code, output } = await sandbox(programVersionScript(name), { what: `trying ${name}`, deadline: 120 });
     if (code !== 0)
       throw new Refusal(
         "drill-impossible",
-        `${name} does not run on this machine (${lastWordsIn(output) || `exit ${code}`}); the programs are from ${from}: install the libraries that it names, or name other programs with --programs or backup.programs`,
+        `${name} does not run on this machine (${lastErrorIn(output) || `exit ${code}`}); the programs are from ${from}: install the libraries that it names, or name other programs with --programs or backup.programs`,
       );
     if (name === "openshift" || name === "etcd")
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
@@ -119,24 +119,24 @@ async function tryPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise<s
   return versions;
 }
 
-async function unpackArchives(sandbox: Sandbox, { master, member, opening }: BootOrder, hosts: string): Promise<void> {
-  const unpack = async (backup: ProvedBackup, replaces?: readonly string[]): Promise<string> =>
-    requireDone(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
+async function unpackArchives(sandbox: Sandbox, { master, member, opening }: BootInput, hosts: string): Promise<void> {
+  const unpack = async (backup: CheckedDrillFile, replaces?: readonly string[]): Promise<string> =>
+    runOrFail(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
       what: `unpacking ${backup.archive}`,
       deadline: secondsFor(120, backup),
-      data: await openProvedBackup(backup, opening),
+      data: await openDrillFile(backup, opening),
     });
   await unpack(master.backup);
   await unpack(member.backup, [masterPaths.etcdFolder]);
-  await requireDone(sandbox, namesScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
+  await runOrFail(sandbox, writeHostsFileScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
 }
 
 /** Restores the snapshot, starts etcd, and returns its revision. */
-async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> {
-  const { master, member, memberUrl, snapshot } = order;
+async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> {
+  const { master, member, memberUrl, snapshot } = input;
   const deadline = secondsFor(120, snapshot);
-  const data = await openProvedBackup(snapshot, order.opening);
-  await requireDone(sandbox, snapshotRestoreScript(member, snapshot.bytes), {
+  const data = await openDrillFile(snapshot, input.opening);
+  await runOrFail(sandbox, snapshotRestoreScript(member, snapshot.bytes), {
     what: `restoring ${snapshot.archive}`,
     deadline,
     data,
@@ -152,9 +152,9 @@ async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> 
       `${snapshot.archive} is a snapshot of another cluster, or of an empty etcd: it has no key below ${escapeControls(master.prefix)}, where ${master.backup.host} keeps its objects; see which etcd ${snapshot.host} runs`,
     );
   const command = { what: "reading the authorities in the snapshot", deadline };
-  requireSnapshotOf(
+  requireSameCluster(
     master,
-    await requireDone(sandbox, publishedAuthoritiesScript(master, memberUrl), command),
+    await runOrFail(sandbox, publishedCasScript(master, memberUrl), command),
     snapshot.archive,
   );
   return revision;
@@ -163,27 +163,31 @@ async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> 
 /** Starts a program and returns its first response. @throws Refusal with its last lines of output if it fails */
 async function startProgram(
   sandbox: Sandbox,
-  who: string,
+  program: string,
   seconds: number,
   script: (seconds: number) => string,
 ): Promise<string> {
-  const { code, output } = await sandbox(script(seconds), { what: `starting ${who}`, deadline: seconds + 120 });
+  const { code, output } = await sandbox(script(seconds), { what: `starting ${program}`, deadline: seconds + 120 });
   if (code === 0) return output;
   const how = code === startExitCodes.late ? `is not ready after ${seconds} s` : "does not start";
-  throw new Refusal("drill-failed", `${who} ${how} from its backup: ${lastWordsIn(output) || "it says nothing"}`);
+  throw new Refusal("drill-failed", `${program} ${how} from its backup: ${lastErrorIn(output) || "it says nothing"}`);
 }
 
 /** Reading is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
-const readingAttempts = 3;
+const maxReadAttempts = 3;
 
-async function readObjects(sandbox: Sandbox, { master, today }: BootOrder): Promise<CountedObjects> {
+async function readObjects(sandbox: Sandbox, { master, today }: BootInput): Promise<CountedObjects> {
   const what = `reading the objects from the API of ${master.backup.host}`;
   for (let attempt = 1; ; attempt += 1) {
-    const { output } = await sandbox(withPrograms(objectsProbe(master.server)), { what, deadline: countingSeconds });
+    const { output } = await sandbox(withDrillPath(objectsProbe(master.server)), {
+      what,
+      deadline: countTimeoutSeconds,
+    });
     const objects = parseObjects(output);
-    const unread = "unreachable" in objects ? [`anything (${objects.unreachable})`] : unreadKinds(objects, await today);
+    const unread =
+      "unreachable" in objects ? [`anything (${objects.unreachable})`] : describeUnreadKinds(objects, await today);
     if (unread.length === 0 && "counts" in objects) return objects;
-    if (attempt === readingAttempts)
+    if (attempt === maxReadAttempts)
       throw new Refusal(
         "drill-failed",
         `the API of ${master.backup.host} starts from its backup, and cannot read ${truncatedList(unread, 3)}`,

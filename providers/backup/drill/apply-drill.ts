@@ -1,8 +1,8 @@
 /** Runs a drill: chooses a backup set, verifies it, boots it, and compares it with the live cluster. */
 import { existsSync, lstatSync } from "node:fs";
-import { masterBootOf, memberBootOf, urlOfMember } from "../../cluster/drill/boot-settings.ts";
-import { requireAuthorities } from "../../cluster/drill/certificates.ts";
-import { type CountedObjects, countingSeconds, objectsProbe, parseObjects } from "../../cluster/drill/objects.ts";
+import { readMasterBoot, readMemberBoot, urlOfMember } from "../../cluster/drill/boot-settings.ts";
+import { requireMatchingCas } from "../../cluster/drill/certificates.ts";
+import { type CountedObjects, countTimeoutSeconds, objectsProbe, parseObjects } from "../../cluster/drill/objects.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -13,14 +13,14 @@ import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { storedBackups } from "../store/stored-sets.ts";
-import { type BootOrder, bootBackups } from "./apply-boot.ts";
+import { type BootInput, bootBackups } from "./apply-boot.ts";
 import { type ProgramSources, programsInFolder, programsOfCluster } from "./apply-programs.ts";
 import { inSandbox } from "./apply-sandbox.ts";
-import { keepDrill } from "./collect-last-drills.ts";
-import { type ProvedBackup, openForBoot, proveBackup } from "./collect-set.ts";
-import { type BootedSet, type DrillReport, certificateEndsOf, drillSummaryOf, lacksOf } from "./report.ts";
+import { saveDrillResult } from "./collect-last-drills.ts";
+import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
+import { type BootedSet, type DrillReport, certificateExpiries, drillSummaryOf, findRestoreGaps } from "./report.ts";
 
-export interface DrillOrder extends ProgramSources {
+export interface DrillRequest extends ProgramSources {
   /** The set to boot. The default is the newest complete set. */
   readonly set?: string | undefined;
   /** The master whose API is booted. The default is the snapshot's host, or else the first master in the set. */
@@ -38,41 +38,41 @@ export interface DrillOutcome {
 }
 
 /** These refusals mean that the drill could not run, not that the backups are bad. */
-const notTried: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
+const notTriedCodes: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
 
 /**
  * Changes nothing on the hosts. The result is saved for the `doctor` command.
  * @returns a report whose result is "failed" if the backups are at fault, or "not tried" for any other failure
  */
-export async function drillBackups(order: DrillOrder): Promise<DrillOutcome> {
+export async function drillBackups(order: DrillRequest): Promise<DrillOutcome> {
   const outcome = await chooseAndBoot(order);
   // A mistyped name is not saved as a result, because it is unrelated to the nightly drill.
   const isMistyped = outcome.code === "no-backup" && (order.set ?? order.master) !== undefined;
   // Failing to save is only a warning, so that backups on read-only media can still be tested.
   if (!isMistyped && existsSync(order.archive))
-    await keepDrill(order.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
+    await saveDrillResult(order.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
       order.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
     );
   return outcome;
 }
 
-async function chooseAndBoot(order: DrillOrder): Promise<DrillOutcome> {
+async function chooseAndBoot(order: DrillRequest): Promise<DrillOutcome> {
   let chosen: { set: BackupSet; passedOver: string[] } | undefined;
-  const proved: ProvedBackup[] = [];
+  const verified: CheckedDrillFile[] = [];
   const report = (outcome: Pick<DrillReport, "result" | "cause" | "booted">): DrillReport => ({
     format: 1,
     made: new Date().toISOString(),
     set: chosen?.set.name ?? "",
     ...outcome,
     passedOver: chosen?.passedOver ?? [],
-    files: proved.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
+    files: verified.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
   });
   try {
     chosen = chooseBackupSet(backupSetsOf(await storedBackups(order.archive), Date.now()), order.archive, order.set);
     const { set } = chosen;
     order.say(`verifying the ${set.files.length} files of the set ${set.name}`);
-    for (const file of set.files) proved.push(await proveBackup(file));
-    return { report: report({ result: "passed", booted: await bootSet(order, set, proved) }) };
+    for (const file of set.files) verified.push(await verifyDrillFile(file));
+    return { report: report({ result: "passed", booted: await bootSet(order, set, verified) }) };
   } catch (error) {
     const removed = chosen?.set.files.find(
       ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
@@ -82,27 +82,27 @@ async function chooseAndBoot(order: DrillOrder): Promise<DrillOutcome> {
       return { report: report({ result: "not tried", cause }), code: "no-backup" };
     }
     if (!(error instanceof Refusal)) throw error;
-    const result = notTried.includes(error.code) ? "not tried" : "failed";
+    const result = notTriedCodes.includes(error.code) ? "not tried" : "failed";
     return { report: report({ result, cause: error.message }), code: error.code };
   }
 }
 
-async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly ProvedBackup[]): Promise<BootedSet> {
+async function bootSet(order: DrillRequest, set: BackupSet, verified: readonly CheckedDrillFile[]): Promise<BootedSet> {
   const { opening, say } = order;
-  const chosen = await chooseHosts(order, set, proved);
+  const chosen = await chooseHosts(order, set, verified);
   const { master, member, snapshot } = chosen;
-  requireAuthorities(master, member, Date.now());
+  requireMatchingCas(master, member, Date.now());
   const programs = await (order.programs === undefined ? programsOfCluster(order) : programsInFolder(order.programs));
-  const asked = objectsOfToday(order.hosts.master);
+  const live = countLiveObjects(order.hosts.master);
   say(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
-  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, say, today: asked.then(ifReachable) });
-  const today = await asked;
+  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, say, today: live.then(ifReachable) });
+  const today = await live;
   if (isReachable(today) && today.cluster !== objects.cluster)
     throw new Refusal(
       "backup-foreign",
       `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${today.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
     );
-  const serials = proved.flatMap((file) => Object.keys(file.serials));
+  const serials = verified.flatMap((file) => Object.keys(file.serials));
   const declared = order.hosts.master.map(({ name }) => name);
   return {
     master: master.backup.host,
@@ -116,20 +116,20 @@ async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly Prove
       today: ifReachable(today)?.counts[kind],
     })),
     ...(isReachable(today) ? {} : { todayUnknown: today.unreachable }),
-    certificates: certificateEndsOf(master.files, member.files),
-    lacks: lacksOf({ master: master.files, listed: master.backup, set, serials, declared }),
+    certificates: certificateExpiries(master.files, member.files),
+    lacks: findRestoreGaps({ master: master.files, listed: master.backup, set, serials, declared }),
   };
 }
 
 /** Chooses the master to boot and an etcd member that it uses: preferably its own, then the snapshot's, then any. */
 async function chooseHosts(
-  { master: named, opening }: DrillOrder,
+  { master: named, opening }: DrillRequest,
   set: BackupSet,
-  proved: readonly ProvedBackup[],
-): Promise<Pick<BootOrder, "master" | "member" | "memberUrl" | "snapshot">> {
-  const ofKind = (wanted: ProvedBackup["kind"], ...first: readonly (string | undefined)[]): ProvedBackup[] => {
-    const rank = ({ host }: ProvedBackup): number => [...first, host].indexOf(host);
-    return proved.filter(({ kind }) => kind === wanted).sort((a, b) => rank(a) - rank(b));
+  verified: readonly CheckedDrillFile[],
+): Promise<Pick<BootInput, "master" | "member" | "memberUrl" | "snapshot">> {
+  const ofKind = (wanted: CheckedDrillFile["kind"], ...first: readonly (string | undefined)[]): CheckedDrillFile[] => {
+    const rank = ({ host }: CheckedDrillFile): number => [...first, host].indexOf(host);
+    return verified.filter(({ kind }) => kind === wanted).sort((a, b) => rank(a) - rank(b));
   };
   const [snapshot] = ofKind("etcd-snapshot");
   const masters = ofKind("master", snapshot?.host);
@@ -140,7 +140,7 @@ async function chooseHosts(
       `the set ${set.name} has no archive of ${escapeControls(named ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
     );
   const opened = await openForBoot(backup, opening);
-  const master = { ...opened, ...masterBootOf(opened.files) };
+  const master = { ...opened, ...readMasterBoot(opened.files) };
   const members = ofKind("etcd-config", backup.host, snapshot.host);
   for (const candidate of members) {
     const archive = await openForBoot(candidate, opening);
@@ -148,7 +148,7 @@ async function chooseHosts(
       candidate.host === backup.host
         ? opened.files.read(`${masterPaths.pods}/${etcdPod.manifest}`) !== undefined
         : masters.some(({ host }) => host === candidate.host);
-    const member = { ...archive, ...memberBootOf(archive.files, isInPod ? "shell" : "systemd") };
+    const member = { ...archive, ...readMemberBoot(archive.files, isInPod ? "shell" : "systemd") };
     const memberUrl = urlOfMember(master, member);
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }
@@ -159,10 +159,10 @@ async function chooseHosts(
 }
 
 /** Counts the live cluster's objects on the first master that responds. Never throws. */
-async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedObjects | Unreachable> {
+async function countLiveObjects(masters: readonly RemoteHost[]): Promise<CountedObjects | Unreachable> {
   let first: Unreachable | undefined;
   for (const host of masters) {
-    const options = { what: "counting the cluster's objects", deadline: countingSeconds };
+    const options = { what: "counting the cluster's objects", deadline: countTimeoutSeconds };
     const objects = await queryHost(host, objectsProbe(), options, parseObjects);
     if (isReachable(objects)) return objects;
     first ??= objects;
@@ -171,7 +171,7 @@ async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedOb
 }
 
 /** Returns the reason why this machine cannot run a drill, or undefined if it can. */
-export async function flawOfDrill({ backup: { programs } }: Settings): Promise<string | undefined> {
+export async function findDrillProblem({ backup: { programs } }: Settings): Promise<string | undefined> {
   try {
     const files = programs === undefined ? {} : (await programsInFolder(programs)).files;
     await inSandbox({ bytes: 2 ** 20, addresses: [], programs: files }, () => Promise.resolve());

@@ -8,12 +8,12 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
 import { megabytes, receiveFile } from "../store/receive.ts";
-import { parseAnswer } from "../store/verify-copy.ts";
+import { parseHostOutput } from "../store/verify-copy.ts";
 import {
   type DrillProgram,
   drillProgramNames,
   drillPrograms,
-  keptProgramsFolder,
+  programCacheFolder,
   programCopyScript,
   programProbe,
   requireProgramSize,
@@ -27,12 +27,12 @@ export interface FoundPrograms {
 }
 
 /** The maximum number of files that are used from a folder's `libexec`. */
-const mostHelpers = 50;
+const maxHelpers = 50;
 
 /** Finds the four programs in a folder, and their helpers in `libexec`. @throws Refusal if one is not executable */
 export async function programsInFolder(given: string): Promise<FoundPrograms> {
   const folder = resolve(expandHome(given));
-  const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, mostHelpers);
+  const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, maxHelpers);
   const files: Record<string, string> = {};
   for (const name of [...drillProgramNames, ...helpers.map((helper) => `libexec/${helper}`)]) {
     const file = await executableAt(join(folder, name));
@@ -63,8 +63,8 @@ export interface ProgramSources {
   readonly say: (text: string) => void;
 }
 
-const keptSchema = z.object({ program: z.string(), host: z.string(), sha256: z.string(), takenAt: z.string() });
-type KeptProgram = z.infer<typeof keptSchema> & { readonly path: string };
+const cacheSchema = z.object({ program: z.string(), host: z.string(), sha256: z.string(), takenAt: z.string() });
+type CachedProgram = z.infer<typeof cacheSchema> & { readonly path: string };
 
 /**
  * Returns the programs that the hosts currently run, and copies any that are not cached. If no host responds, returns
@@ -72,30 +72,30 @@ type KeptProgram = z.infer<typeof keptSchema> & { readonly path: string };
  * @throws Refusal if a program can be neither copied nor found in the cache
  */
 export async function programsOfCluster(sources: ProgramSources): Promise<FoundPrograms> {
-  const kept: KeptProgram[] = [];
-  for (const name of drillProgramNames) kept.push(await programOfCluster(name, sources));
+  const cached: CachedProgram[] = [];
+  for (const name of drillProgramNames) cached.push(await programOfCluster(name, sources));
   return {
-    files: Object.fromEntries(kept.map(({ program, path }) => [program, path])),
-    from: [...new Set(kept.map(({ host, takenAt }) => `${host}, copied ${takenAt.slice(0, 10)}`))].join("; "),
+    files: Object.fromEntries(cached.map(({ program, path }) => [program, path])),
+    from: [...new Set(cached.map(({ host, takenAt }) => `${host}, copied ${takenAt.slice(0, 10)}`))].join("; "),
   };
 }
 
-async function programOfCluster(name: DrillProgram, { archive, hosts, say }: ProgramSources): Promise<KeptProgram> {
-  const folder = join(archive, keptProgramsFolder, name);
-  const kept = await keptProgramsIn(folder);
+async function programOfCluster(name: DrillProgram, { archive, hosts, say }: ProgramSources): Promise<CachedProgram> {
+  const folder = join(archive, programCacheFolder, name);
+  const cached = await cachedProgramsIn(folder);
   const failures: string[] = [];
   for (const host of hosts[drillPrograms[name]])
     try {
-      const there = await askForProgram(host, name);
+      const onHost = await probeProgram(host, name);
       const program =
-        kept.find(({ sha256 }) => sha256 === there.sha256) ?? (await copyProgram(host, name, there, folder, say));
-      for (const { path } of kept.filter((other) => other.path !== program.path))
+        cached.find(({ sha256 }) => sha256 === onHost.sha256) ?? (await copyProgram(host, name, onHost, folder, say));
+      for (const { path } of cached.filter((other) => other.path !== program.path))
         for (const file of [path, manifestPath(path)]) await rm(file, { force: true });
       return program;
     } catch (error) {
       failures.push(messageOf(error));
     }
-  if (kept[0] !== undefined) return kept[0];
+  if (cached[0] !== undefined) return cached[0];
   throw new Refusal(
     "drill-impossible",
     `the cluster's ${name} cannot be copied, and none is kept in ${folder}: name a folder of programs with --programs or backup.programs\n${failures.join("\n")}`,
@@ -103,26 +103,26 @@ async function programOfCluster(name: DrillProgram, { archive, hosts, say }: Pro
 }
 
 /** Lists the cached programs whose hash still matches. */
-async function keptProgramsIn(folder: string): Promise<KeptProgram[]> {
-  const kept: KeptProgram[] = [];
+async function cachedProgramsIn(folder: string): Promise<CachedProgram[]> {
+  const cached: CachedProgram[] = [];
   for (const name of (await readdir(folder).catch(() => [])).filter((file) => /^[0-9a-f]{64}$/.test(file))) {
     const path = join(folder, name);
-    const { data } = keptSchema.safeParse(await readManifest(path));
+    const { data } = cacheSchema.safeParse(await readManifest(path));
     if (data?.sha256 !== name || (await hashFile(path)) !== name) continue;
     // A run may have been killed before it set the mode. On read-only media, the mode is already set.
     await chmod(path, 0o700).catch(() => undefined);
-    kept.push({ ...data, path });
+    cached.push({ ...data, path });
   }
-  return kept;
+  return cached;
 }
 
-async function askForProgram(host: RemoteHost, name: DrillProgram): Promise<{ bytes: number; sha256: string }> {
+async function probeProgram(host: RemoteHost, name: DrillProgram): Promise<{ bytes: number; sha256: string }> {
   const what = `looking for ${name}`;
   const { stdout } = await host.ask(programProbe(name), { what, deadline: 120 });
-  return parseAnswer(host, what, () => {
-    const there = parseSizeAndHash(stdout);
-    requireProgramSize(name, there.bytes);
-    return there;
+  return parseHostOutput(host, what, () => {
+    const onHost = parseSizeAndHash(stdout);
+    requireProgramSize(name, onHost.bytes);
+    return onHost;
   });
 }
 
@@ -132,7 +132,7 @@ async function copyProgram(
   { bytes, sha256 }: { bytes: number; sha256: string },
   folder: string,
   say: (text: string) => void,
-): Promise<KeptProgram> {
+): Promise<CachedProgram> {
   say(`copying ${name} from ${host.name}, ${megabytes(bytes)}`);
   const path = join(folder, sha256);
   const about = { program: name, host: host.name, sha256, takenAt: new Date().toISOString() };

@@ -7,15 +7,15 @@ import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { signalGroup, thisMachine } from "../../remote/machine/local-host.ts";
 import {
   type SandboxLayout,
-  mostSandboxOutput,
-  opennessProbe,
+  maxSandboxOutput,
+  isolationProbe,
   sandboxNamespaces,
   sandboxPath,
   sandboxScript,
   sandboxTools,
 } from "../../cluster/drill/sandbox-script.ts";
 
-export interface SandboxAnswer {
+export interface SandboxResult {
   readonly code: number;
   /** The last part of stdout and stderr combined. */
   readonly output: string;
@@ -30,10 +30,10 @@ export interface SandboxCommand {
   readonly data?: Readable;
 }
 
-export type Sandbox = (script: string, command: SandboxCommand) => Promise<SandboxAnswer>;
+export type Sandbox = (script: string, command: SandboxCommand) => Promise<SandboxResult>;
 
 /** Timeout for starting the sandbox, and for stopping it. */
-const roomSeconds = 60;
+const setupSeconds = 60;
 
 /**
  * Runs `work` in a sandbox whose isolation was verified. The sandbox is always removed, even if this process is killed.
@@ -41,14 +41,17 @@ const roomSeconds = 60;
  */
 export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbox) => Promise<T>): Promise<T> {
   await requireTools();
-  const room = new SandboxProcess(layout);
+  const instance = new SandboxProcess(layout);
   try {
-    await room.opened();
-    const { output } = await room.ask(opennessProbe, { what: "proving that it is closed", deadline: roomSeconds });
-    if (output !== "") throw notClosedOff(output);
-    return await work((script, command) => room.ask(script, command));
+    await instance.opened();
+    const { output } = await instance.ask(isolationProbe, {
+      what: "proving that it is closed",
+      deadline: setupSeconds,
+    });
+    if (output !== "") throw isolationRefusal(output);
+    return await work((script, command) => instance.ask(script, command));
   } finally {
-    await room.close();
+    await instance.close();
   }
 }
 
@@ -62,10 +65,10 @@ async function requireTools(): Promise<void> {
     );
 }
 
-const notClosedOff = (said: string): Refusal =>
+const isolationRefusal = (details: string): Refusal =>
   new Refusal(
     "drill-impossible",
-    `no backup can be booted on this machine, which does not let this user close one off in namespaces (${escapeControls(lastLines(said, 2).join(" / "))}): ` +
+    `no backup can be booted on this machine, which does not let this user close one off in namespaces (${escapeControls(lastLines(details, 2).join(" / "))}): ` +
       "allow user namespaces (sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone or kernel.apparmor_restrict_unprivileged_userns; in a container, its seccomp profile), or use another machine",
   );
 
@@ -73,54 +76,54 @@ class SandboxProcess {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #commands: Writable;
   readonly #data: Writable;
-  readonly #answers: AsyncIterator<string, undefined>;
+  readonly #results: AsyncIterator<string, undefined>;
   readonly #ended: Promise<unknown>;
-  #said = "";
+  #stderr = "";
 
   constructor(layout: SandboxLayout) {
-    const words = [...sandboxNamespaces, "sh", "-c", sandboxScript(layout)];
+    const args = [...sandboxNamespaces, "sh", "-c", sandboxScript(layout)];
     const env = { PATH: sandboxPath, LC_ALL: "C", HOME: "/tmp" };
-    this.#child = spawn("unshare", words, { env, cwd: "/", detached: true, stdio: Array<"pipe">(5).fill("pipe") });
+    this.#child = spawn("unshare", args, { env, cwd: "/", detached: true, stdio: Array<"pipe">(5).fill("pipe") });
     const { stdin, stdout, stderr, stdio } = this.#child;
     [this.#commands, this.#data] = [stdio[3] as Writable, stdio[4] as Writable];
     // Write errors are ignored, because a sandbox that has exited is detected by its missing response.
     for (const stream of [stdin, this.#commands, this.#data]) stream.on("error", () => undefined);
-    stderr.setEncoding("utf8").on("data", (text: string) => (this.#said = (this.#said + text).slice(-4096)));
-    this.#answers = boundedLines(stdout);
+    stderr.setEncoding("utf8").on("data", (text: string) => (this.#stderr = (this.#stderr + text).slice(-4096)));
+    this.#results = boundedLines(stdout);
     this.#ended = new Promise((resolve) => {
-      this.#child.once("close", resolve).once("error", (error) => resolve((this.#said = error.message)));
+      this.#child.once("close", resolve).once("error", (error) => resolve((this.#stderr = error.message)));
     });
   }
 
   /** Waits until the sandbox is ready. @throws Refusal with the error output if it does not start */
   async opened(): Promise<void> {
-    if ((await this.#answer(roomSeconds)) !== undefined) return;
+    if ((await this.#nextResult(setupSeconds)) !== undefined) return;
     await this.close();
-    throw notClosedOff(this.#said || "no answer");
+    throw isolationRefusal(this.#stderr || "no answer");
   }
 
   /** @throws Refusal if the command times out, or if `data` cannot be read */
-  async ask(script: string, { what, deadline, data }: SandboxCommand): Promise<SandboxAnswer> {
+  async ask(script: string, { what, deadline, data }: SandboxCommand): Promise<SandboxResult> {
     const started = Date.now();
-    let unread: unknown;
+    let readError: unknown;
     this.#commands.write(`${Buffer.from(script).toString("base64")}\n`);
     if (data !== undefined)
       pipeline(data, this.#data, { end: false }).catch((error: unknown) => {
-        unread = error;
+        readError = error;
         this.#kill();
       });
-    const answer = await this.#answer(deadline);
+    const answer = await this.#nextResult(deadline);
     if (answer !== undefined) return answer;
-    const late = Date.now() - started >= deadline * 1000;
-    const why = late
+    const timedOut = Date.now() - started >= deadline * 1000;
+    const reason = timedOut
       ? `it took more than ${deadline} s`
       : "the drill's processes were ended; is this machine out of memory?";
-    throw new Refusal("drill-failed", `${what} failed: ${unread === undefined ? why : messageOf(unread)}`);
+    throw new Refusal("drill-failed", `${what} failed: ${readError === undefined ? reason : messageOf(readError)}`);
   }
 
-  async #answer(deadline: number): Promise<SandboxAnswer | undefined> {
+  async #nextResult(deadline: number): Promise<SandboxResult | undefined> {
     const timer = setTimeout(() => this.#kill(), deadline * 1000);
-    const { value } = await this.#answers.next().catch(() => ({ value: undefined }));
+    const { value } = await this.#results.next().catch(() => ({ value: undefined }));
     clearTimeout(timer);
     const [code, output = ""] = value?.split(" ") ?? [];
     return code === undefined ? undefined : { code: Number(code), output: Buffer.from(output, "base64").toString() };
@@ -132,7 +135,7 @@ class SandboxProcess {
 
   /** When the sandbox's first process exits, the kernel kills all its other processes. */
   async close(): Promise<void> {
-    const timer = setTimeout(() => this.#kill(), roomSeconds * 1000);
+    const timer = setTimeout(() => this.#kill(), setupSeconds * 1000);
     for (const stream of [this.#child.stdin, this.#child.stdout, this.#commands, this.#data]) stream.destroy();
     await this.#ended;
     clearTimeout(timer);
@@ -146,6 +149,6 @@ async function* boundedLines(source: Readable): AsyncGenerator<string, undefined
     const lines = (rest + text).split("\n");
     rest = lines.pop() ?? "";
     yield* lines;
-    if (rest.length > 2 * mostSandboxOutput) return;
+    if (rest.length > 2 * maxSandboxOutput) return;
   }
 }

@@ -15,24 +15,24 @@ export const lastDrillsSchema = z.object({
 export type LastDrills = z.infer<typeof lastDrillsSchema>;
 
 /** The file is `_drills.json`. The manifest functions that read and write it add the extension. */
-const drillsIn = (archive: string): string => join(archive, "_drills");
+const drillsPath = (archive: string): string => join(archive, "_drills");
 
 export async function lastDrillsIn(archive: string): Promise<LastDrills> {
-  const path = manifestPath(drillsIn(archive));
+  const path = manifestPath(drillsPath(archive));
   if (!existsSync(path)) return {};
-  const { data } = lastDrillsSchema.safeParse(await readManifest(drillsIn(archive)));
+  const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
   return data ?? { damaged: `${path} was damaged or unreadable. Run a drill that passes, or delete the file.` };
 }
 
 /** Milliseconds to wait for another drill that is saving its result. */
 const lockTimeout = 30_000;
 
-export async function keepDrill(archive: string, drill: DrillSummary): Promise<void> {
+export async function saveDrillResult(archive: string, drill: DrillSummary): Promise<void> {
   const update = async (): Promise<void> => {
     const drills = withDrill(await lastDrillsIn(archive), drill);
-    await writeManifest(drillsIn(archive), { format: 1, ...drills }, () => Promise.resolve());
+    await writeManifest(drillsPath(archive), { format: 1, ...drills }, () => Promise.resolve());
   };
-  await locked(`${drillsIn(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeout));
+  await locked(`${drillsPath(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeout));
 }
 
 function withDrill(before: LastDrills, drill: DrillSummary): LastDrills {

@@ -21,13 +21,13 @@ const drillManifest = storedFileSchema.extend({
   serials: z.record(z.string(), z.string()).default({}),
 });
 
-export type ProvedBackup = ListedBackup & z.infer<typeof drillManifest>;
+export type CheckedDrillFile = ListedBackup & z.infer<typeof drillManifest>;
 
 const damaged = (archive: string, seen: string): Refusal =>
   new Refusal("backup-altered", `${archive} is damaged: ${seen}; take a fresh backup, and look at this machine's disk`);
 
 /** @throws Refusal if the file does not match its manifest */
-export async function proveBackup(file: ListedBackup): Promise<ProvedBackup> {
+export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillFile> {
   const { data } = drillManifest.safeParse(await readManifest(file.archive));
   if (data === undefined)
     throw damaged(file.archive, `its manifest ${manifestPath(file.archive)} is missing or cannot be read`);
@@ -41,11 +41,11 @@ export async function proveBackup(file: ListedBackup): Promise<ProvedBackup> {
 }
 
 /** Streams the decrypted bytes. Fails if the size differs from the manifest, as the sandbox waits for that size. */
-export async function openProvedBackup(
-  { archive, bytes }: ProvedBackup,
-  opening: DecryptionOptions,
+export async function openDrillFile(
+  { archive, bytes }: CheckedDrillFile,
+  decryption: DecryptionOptions,
 ): Promise<Readable> {
-  const plain = await openArchive(archive, opening);
+  const plain = await openArchive(archive, decryption);
   async function* counted(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     let read = 0;
     for await (const chunk of source) {
@@ -59,28 +59,28 @@ export async function openProvedBackup(
 }
 
 export interface OpenedArchive {
-  readonly backup: ProvedBackup;
+  readonly backup: CheckedDrillFile;
   readonly files: ArchivedFiles;
   /** The bytes of memory that the archive needs when it is unpacked. */
   readonly unpacked: number;
 }
 
 /** The limits in bytes for files that are kept in memory: per file, and in total. */
-const [largestKept, mostKept] = [2 ** 20, 2 ** 26];
-const keptNames = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
+const [maxFileSize, maxTotalSize] = [2 ** 20, 2 ** 26];
+const capturedNames = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
 
 /** @throws Refusal if the archive cannot be decrypted or is incomplete */
-export async function openForBoot(backup: ProvedBackup, opening: DecryptionOptions): Promise<OpenedArchive> {
+export async function openForBoot(backup: CheckedDrillFile, decryption: DecryptionOptions): Promise<OpenedArchive> {
   const entries: ArchiveEntry[] = [];
   const kept = new Map<string, string>();
   let bytes = 0;
-  await readEntries(await plainTar(backup.archive, opening), {
+  await readEntries(await plainTar(backup.archive, decryption), {
     each: (entry) => isUnpackedForBoot(entry.path) && entries.push(entry),
-    most: largestKept + 1,
-    capture: (path) => bytes < mostKept && keptNames.test(path) && isUnpackedForBoot(path),
+    most: maxFileSize + 1,
+    capture: (path) => bytes < maxTotalSize && capturedNames.test(path) && isUnpackedForBoot(path),
     captured: (path, text) => {
       bytes += text.length;
-      if (text.length <= largestKept) kept.set(path, Buffer.from(text, "latin1").toString("utf8"));
+      if (text.length <= maxFileSize) kept.set(path, Buffer.from(text, "latin1").toString("utf8"));
     },
   }).catch((error: unknown) => {
     throw damaged(backup.archive, `it is no whole archive (${escapeControls(messageOf(error))})`);

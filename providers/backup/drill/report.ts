@@ -7,28 +7,28 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import type { BackupSet } from "../sets.ts";
 import type { ArchivedFiles } from "../../cluster/drill/archived-files.ts";
 
-const words = z.string();
-const sentences = z.array(words);
+const stringField = z.string();
+const stringList = z.array(stringField);
 
 const bootedSchema = z.object({
-  master: words,
-  member: words,
+  master: stringField,
+  member: stringField,
   seconds: z.number().describe("From the first file that was unpacked until the API was ready"),
-  revision: words.describe("Of the restored etcd; decimal"),
-  takenAt: words.describe("ISO 8601: when the snapshot was taken"),
+  revision: stringField.describe("Of the restored etcd; decimal"),
+  takenAt: stringField.describe("ISO 8601: when the snapshot was taken"),
   memory: z.number().describe("Bytes of the booted processes at their greatest, and of their files"),
-  versions: sentences,
-  programsFrom: words,
-  objects: z.array(z.object({ kind: words, backup: z.number(), today: z.number().optional() })),
-  todayUnknown: words.optional().describe("Why the cluster of today could not be asked"),
-  certificates: z.array(z.object({ host: words, path: words, ends: words.describe("ISO 8601") })),
+  versions: stringList,
+  programsFrom: stringField,
+  objects: z.array(z.object({ kind: stringField, backup: z.number(), today: z.number().optional() })),
+  todayUnknown: stringField.optional().describe("Why the cluster of today could not be asked"),
+  certificates: z.array(z.object({ host: stringField, path: stringField, ends: stringField.describe("ISO 8601") })),
   lacks: z
     .object({
-      packages: sentences.describe("All that the master had installed"),
-      images: sentences.describe("Of its static pods"),
-      absent: sentences.describe("Paths that it did not have"),
-      leftOut: sentences.describe("Paths that its static pods mount, and that are not saved"),
-      others: sentences,
+      packages: stringList.describe("All that the master had installed"),
+      images: stringList.describe("Of its static pods"),
+      absent: stringList.describe("Paths that it did not have"),
+      leftOut: stringList.describe("Paths that its static pods mount, and that are not saved"),
+      others: stringList,
     })
     .describe("What a real restore needs besides these backups"),
 });
@@ -36,14 +36,14 @@ const bootedSchema = z.object({
 export const drillSchema = z
   .object({
     format: z.literal(1),
-    made: words,
+    made: stringField,
     result: z.enum(["passed", "failed", "not tried"]).describe("`not tried` says nothing about the backups"),
-    set: words.describe("Empty if the drill ended before it chose one"),
-    passedOver: sentences.describe("Newer sets that are incomplete or dated in the future"),
+    set: stringField.describe("Empty if the drill ended before it chose one"),
+    passedOver: stringList.describe("Newer sets that are incomplete or dated in the future"),
     files: z
-      .array(z.object({ host: words, archive: words, sha256: words, bytes: z.number() }))
+      .array(z.object({ host: stringField, archive: stringField, sha256: stringField, bytes: z.number() }))
       .describe("Those that were proved"),
-    cause: words.optional().describe("Why it failed, or was not tried"),
+    cause: stringField.optional().describe("Why it failed, or was not tried"),
     booted: bootedSchema.optional(),
   })
   .describe("What `openshift-masters drill` found");
@@ -64,23 +64,23 @@ export const notTriedReport = (made: Date, cause: string): DrillReport => ({
 /** A short result of a drill, for the audit record, the stack's state and `doctor`. */
 export const drillSummarySchema = z.object({
   at: z.iso.datetime(),
-  set: words,
+  set: stringField,
   result: drillSchema.shape.result,
-  says: words,
+  says: stringField,
 });
 export type DrillSummary = z.infer<typeof drillSummarySchema>;
 
 export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillReport): DrillSummary {
-  const some = booted?.objects.slice(0, 3).map(({ kind, backup }) => `${backup} ${kind}`) ?? [];
+  const counts = booted?.objects.slice(0, 3).map(({ kind, backup }) => `${backup} ${kind}`) ?? [];
   const says =
     booted === undefined
       ? cause
-      : `the API of ${booted.master} was ready after ${booted.seconds} s, at revision ${booted.revision}, with ${some.join(", ")}`;
+      : `the API of ${booted.master} was ready after ${booted.seconds} s, at revision ${booted.revision}, with ${counts.join(", ")}`;
   return { at: made, set, result, says };
 }
 
 /** Lists the certificates that the API and etcd start with, sorted by expiry date, earliest first. */
-export const certificateEndsOf = (master: ArchivedFiles, member: ArchivedFiles): BootedSet["certificates"] =>
+export const certificateExpiries = (master: ArchivedFiles, member: ArchivedFiles): BootedSet["certificates"] =>
   certificatePaths
     .flatMap((path) => {
       const { host, read } = etcdCertificatePaths.includes(path) ? member : master;
@@ -89,7 +89,7 @@ export const certificateEndsOf = (master: ArchivedFiles, member: ArchivedFiles):
     })
     .sort((a, b) => a.ends.localeCompare(b.ends));
 
-export interface LackSources {
+export interface RestoreGapSources {
   readonly master: ArchivedFiles;
   /** The paths that the master's manifest lists as absent or skipped. */
   readonly listed: { readonly absent: readonly string[]; readonly leftOut: readonly string[] };
@@ -100,15 +100,15 @@ export interface LackSources {
   readonly declared: readonly string[];
 }
 
-export function lacksOf({ master, listed, set, serials, declared }: LackSources): BootedSet["lacks"] {
-  const shown = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line.slice(0, 400)));
+export function findRestoreGaps({ master, listed, set, serials, declared }: RestoreGapSources): BootedSet["lacks"] {
+  const sanitize = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line.slice(0, 400)));
   const unsaved = declared.filter((name) => !set.files.some(({ kind, host }) => kind === "master" && host === name));
   const has = (ending: string): boolean => serials.some((path) => path.endsWith(ending));
   return {
-    packages: shown((master.read("/packages.txt") ?? "").replaceAll("\t", " ").split("\n").filter(Boolean)),
-    images: shown(imagesOf(staticPodManifests.map((name) => master.read(`${masterPaths.pods}/${name}`) ?? ""))),
-    absent: shown(listed.absent),
-    leftOut: shown(listed.leftOut),
+    packages: sanitize((master.read("/packages.txt") ?? "").replaceAll("\t", " ").split("\n").filter(Boolean)),
+    images: sanitize(imagesOf(staticPodManifests.map((name) => master.read(`${masterPaths.pods}/${name}`) ?? ""))),
+    absent: sanitize(listed.absent),
+    leftOut: sanitize(listed.leftOut),
     others: [
       ...(unsaved.length === 0 ? [] : [`the files of ${unsaved.join(", ")}: this set has no archive of them`]),
       ...(has("master/ca.serial.txt") ? [] : ["the serial of OpenShift's authority: no archive of this set has it"]),

@@ -8,22 +8,26 @@ import {
   parseNodeImages,
   pullCommand,
 } from "../../cluster/master/images.ts";
-import { type MachineLacks, machineProbe, parseMissing } from "../../cluster/master/prerequisites.ts";
+import {
+  type MissingPrerequisites,
+  prerequisitesProbe,
+  parseMissingSoftware,
+} from "../../cluster/master/prerequisites.ts";
 import { type Unknown, isReachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 
 /** `archived` has the archive's packages.txt and static pod images. @throws Error if `host` does not respond */
-export async function collectLacks(
+export async function collectPrerequisites(
   host: RemoteHost,
   peers: readonly RemoteHost[],
   archived: { readonly packages: string; readonly images: readonly string[] },
-): Promise<{ lacks: MachineLacks; notes: string[] }> {
+): Promise<{ lacks: MissingPrerequisites; notes: string[] }> {
   const node = await probeNodeImages(peers);
   const { pod, daemons }: NodeImages = "unknown" in node ? { daemons: [] } : node;
   const wanted = [...archived.images, ...daemons];
   const options = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
-  const missing = await queryHost(host, machineProbe(wanted, pod), options, (stdout) =>
-    parseMissing(stdout, archived.packages, wanted),
+  const missing = await queryHost(host, prerequisitesProbe(wanted, pod), options, (stdout) =>
+    parseMissingSoftware(stdout, archived.packages, wanted),
   );
   if (!isReachable(missing)) throw new Error(missing.unreachable);
   const { tool, images, ...packages } = missing;

@@ -1,53 +1,53 @@
 /** Finds the archive to restore on an empty machine, and checks that the machine has what the archive needs. */
 import { join } from "node:path";
 import {
-  factsOnceRestored,
-  flawOfArchive,
+  predictRestoredFacts,
+  findArchiveProblem,
   hasApiManifest,
-  judgedPaths,
+  inspectedArchivePaths,
   manifestPaths,
   manifestsIn,
-  packagesPath,
+  packageListPath,
   pathsToRestore,
   unsavedSettings,
 } from "../../cluster/archive/master-files.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
-import type { MachineSeen } from "../../cluster/master/return-facts.ts";
+import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import { lookAtFiles } from "../restore/apply.ts";
+import { probeFiles } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
 import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
-import { collectLacks } from "./collect-prerequisites.ts";
+import { collectPrerequisites } from "./collect-prerequisites.ts";
 
 /** An existing file is kept, as the machine may need it to boot from a SAN. openshift-ansible keeps it too. */
 const multipathConf = "/etc/multipath.conf";
 
 /** Never throws. @param peers the remaining masters that are reachable */
-export async function lookAtNewMachine(
+export async function collectNewMachine(
   session: ProbeContext,
   host: RemoteHost,
   facts: MasterFacts,
   peers: readonly RemoteHost[],
-): Promise<MachineSeen> {
+): Promise<NewMachineFacts> {
   try {
-    const { backup, files, passedOver } = await newestWholeArchive(session, host.name);
+    const { backup, files, passedOver } = await newestIntactArchive(session, host.name);
     const { archive, entries, takenAt = "" } = backup;
     const texts = new Map(files.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]));
-    const flaw = flawOfArchive(entries, texts);
-    if (flaw !== undefined) return { archive: { unknown: `its newest archive, ${archive}, ${flaw}` }, facts };
+    const problem = findArchiveProblem(entries, texts);
+    if (problem !== undefined) return { archive: { unknown: `its newest archive, ${archive}, ${problem}` }, facts };
     const all = pathsToRestore(entries, texts);
     const { differences } = await differencesOn(host, entriesToRestore(entries, all));
     const keepsMultipath = differences.some(
       ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
     );
     const paths = all.filter((path) => path !== multipathConf || !keepsMultipath);
-    const { lacks, notes } = await collectLacks(host, peers, {
-      packages: texts.get(packagesPath)?.text ?? "",
+    const { lacks, notes } = await collectPrerequisites(host, peers, {
+      packages: texts.get(packageListPath)?.text ?? "",
       images: imagesOf(manifestsIn(texts)),
     });
     const unsaved = unsavedSettings(entries, texts);
@@ -58,7 +58,7 @@ export async function lookAtNewMachine(
     if (keepsMultipath) notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the archive's`);
     return {
       archive: { archive, takenAt, paths, passedOver, lacks, notes },
-      facts: factsOnceRestored(facts, entries, texts),
+      facts: predictRestoredFacts(facts, entries, texts),
     };
   } catch (error) {
     return { archive: { unknown: messageOf(error) }, facts };
@@ -69,13 +69,13 @@ export async function lookAtNewMachine(
  * Finds the newest intact archive by host name, because the master's machine may have been replaced more than once.
  * @throws Refusal if there is none, or if the newest is encrypted and cannot be decrypted
  */
-async function newestWholeArchive({ archive: all, settings }: ProbeContext, name: string) {
+async function newestIntactArchive({ archive: all, settings }: ProbeContext, name: string) {
   const folder = join(all, name);
   const passedOver: string[] = [];
   for (const { archive, listed } of await archivesOfMaster(folder)) {
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {
-      const paths = judgedPaths.filter((path) => listed.includes(path));
+      const paths = inspectedArchivePaths.filter((path) => listed.includes(path));
       const read = await readArchivedFiles(archive, paths, settings);
       return { ...read, passedOver: [...(await skippedArchives(archive)), ...passedOver] };
     } catch (error) {
@@ -100,7 +100,7 @@ export async function differencesOn(
   root = "",
 ): Promise<{ machineId: string; differences: FileDifference[] }> {
   const all = [...folders, ...files].toSorted((a, b) => (a.path < b.path ? -1 : 1));
-  const { machineId, seen } = await lookAtFiles(host, all, root);
+  const { machineId, seen } = await probeFiles(host, all, root);
   const isKept = (entry: ArchiveEntry | undefined, at: number): boolean =>
     entry !== undefined && (!folders.includes(entry) || seen[at]?.is === "absent");
   return {

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { z } from "zod";
-import { masterContent } from "../../cluster/archive/script.ts";
+import { masterArchiveContent } from "../../cluster/archive/script.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -13,10 +13,10 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { manifestPath, readManifest } from "../store/local-archive.ts";
 import { type DecryptionOptions, isGzipped, openArchive, plainTar } from "../store/open-archive.ts";
 import { readEntries } from "../store/tar-entries.ts";
-import { parseAnswer } from "../store/verify-copy.ts";
-import { type FileDifference, type FileOnHost, bulletList, compareFiles, differenceLine } from "./compare.ts";
-import { clearUpScript, lookList, lookScript, parseLook, putBackList, putBackScript } from "./script.ts";
-import { archiveObjections, isVolumeEntry } from "./validate.ts";
+import { parseHostOutput } from "../store/verify-copy.ts";
+import { type FileDifference, type FileOnHost, bulletList, compareFiles, formatFileDiff } from "./compare.ts";
+import { cleanUpScript, statList, statFilesScript, parseFileStats, restoreList, restoreScript } from "./script.ts";
+import { findArchiveProblems, isVolumeEntry } from "./validate.ts";
 
 /** An archive that was verified against its manifest or a given hash. */
 export interface VerifiedBackup {
@@ -87,11 +87,11 @@ export async function readBackup(
     each: (entry) => (isVolumeEntry(entry) ? (volumeEntries += 1) : entries.push(entry)),
   }).catch(unreadable);
   const listed = known?.entries.filter((entry) => !isVolumeEntry(entry));
-  const wrong = archiveObjections({ entries, paths: known?.paths ?? masterContent.paths, listed });
-  if (wrong.length > 0)
+  const problems = findArchiveProblems({ entries, paths: known?.paths ?? masterArchiveContent.paths, listed });
+  if (problems.length > 0)
     throw new Refusal(
       "backup-altered",
-      `refusing the whole archive ${archive}, nothing was touched:\n${bulletList(wrong)}`,
+      `refusing the whole archive ${archive}, nothing was touched:\n${bulletList(problems)}`,
     );
   const about = known === undefined ? {} : { host: known.host, machineId: known.machineId, takenAt: known.takenAt };
   return { archive, entries, volumeEntries, bytes, compressed: isGzipped(archive), ...about };
@@ -108,18 +108,18 @@ async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: nu
 }
 
 /** Queries the current state of the chosen paths on the host. `root` is a path prefix, used by tests. */
-export async function lookAtFiles(
+export async function probeFiles(
   host: RemoteHost,
   chosen: readonly ArchiveEntry[],
   root = "",
 ): Promise<{ machineId: string; seen: FileOnHost[] }> {
   const what = `comparing ${chosen.length} files and folders`;
   const limit = 65_536 + chosen.length * 160;
-  const { stdout } = await host.ask(lookScript(root), { what, deadline: 900, stdin: lookList(chosen), limit });
-  return parseAnswer(host, what, () => parseLook(stdout, chosen.length));
+  const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statList(chosen), limit });
+  return parseHostOutput(host, what, () => parseFileStats(stdout, chosen.length));
 }
 
-export interface Restoration {
+export interface RestoreRequest {
   readonly backup: VerifiedBackup;
   readonly opening: DecryptionOptions;
   /** An in-memory tar to send instead of the backup's archive. */
@@ -135,44 +135,44 @@ export interface Restoration {
 }
 
 /** The timeout is this many seconds for checks and renames, plus the upload time at `minBytesPerSecond`. */
-const putBackSeconds = 600;
-const slowestBytes = 2_000_000;
+const restoreSeconds = 600;
+const minBytesPerSecond = 2_000_000;
 
 /**
  * Restores and verifies every file that is new or differs, and keeps each old file next to the new one. Nothing is
  * renamed until all files are uploaded, checked and staged. If a run is killed, the next one cleans up and finishes.
  * @throws RemoteError: with `failed`, nothing changed unless the message says so; with `unknown`, compare again
  */
-export async function putBackFiles(host: RemoteHost, options: Restoration): Promise<void> {
+export async function restoreFiles(host: RemoteHost, options: RestoreRequest): Promise<void> {
   const { backup, root = "" } = options;
   const place = { root, folder: options.folder, run: options.run };
   const changes = options.differences.filter(({ state }) => state !== "same");
   if (changes.length === 0) {
-    await host.run(clearUpScript(place), { what: `clearing up ${options.folder}`, deadline: putBackSeconds });
+    await host.run(cleanUpScript(place), { what: `clearing up ${options.folder}`, deadline: restoreSeconds });
     return;
   }
   const order = { ...place, changes, compressed: backup.compressed && options.packed === undefined };
-  const list = putBackList(order);
+  const list = restoreList(order);
   const kib = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
   const about = { bytes: list.length, sha256: sha256Hex(list), kib };
   const what = `putting back ${changes.length} files and folders`;
-  const { stdout } = await host.run(putBackScript(order, about), {
+  const { stdout } = await host.run(restoreScript(order, about), {
     what,
-    deadline: putBackSeconds + Math.ceil(backup.bytes / slowestBytes),
+    deadline: restoreSeconds + Math.ceil(backup.bytes / minBytesPerSecond),
     stdin: () => Readable.from(listThenArchive(list, options), { objectMode: false }),
   });
   const failed = (seen: string) =>
     new RemoteError({ host: host.name, what, outcome: "unknown", seen, remedy: "list it again" });
   if (!/^restored$/m.test(stdout)) throw failed("it did not say that everything is in place");
   const chosen = changes.map((change) => change.entry);
-  const { seen } = await lookAtFiles(host, chosen, root);
-  const wrong = compareFiles(chosen, seen).filter(({ state }) => state !== "same");
-  const [first] = wrong;
+  const { seen } = await probeFiles(host, chosen, root);
+  const problems = compareFiles(chosen, seen).filter(({ state }) => state !== "same");
+  const [first] = problems;
   if (first !== undefined)
-    throw failed(`read back, ${wrong.length} are not as in the archive, first ${differenceLine(first)}`);
+    throw failed(`read back, ${problems.length} are not as in the archive, first ${formatFileDiff(first)}`);
 }
 
-async function* listThenArchive(list: Buffer, { backup, opening, packed }: Restoration): AsyncGenerator<Buffer> {
+async function* listThenArchive(list: Buffer, { backup, opening, packed }: RestoreRequest): AsyncGenerator<Buffer> {
   yield list;
   yield* packed ? [packed] : ((await openArchive(backup.archive, opening)) as AsyncIterable<Buffer>);
 }

@@ -1,14 +1,14 @@
 /** Decides which archive entries are restored, skipped or refused, and what restoring them changes on the host. */
 import { manifestPaths } from "../../cluster/archive/master-files.ts";
 import { isHomeKubeconfig } from "../../cluster/credentials/paths.ts";
-import { pathsBeyond } from "../../cluster/master/pod-mounts.ts";
+import { pathsOutside } from "../../cluster/master/pod-mounts.ts";
 import { masterPaths, sdnStateFiles } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { isAddedByBackup, isUnreadableName } from "./validate.ts";
 
-export interface RestoreWish {
+export interface RestoreChoice {
   /** The absolute paths of the files and folders to restore. An empty list means everything. */
   readonly files: readonly string[];
   /** If true, links are skipped instead of causing a refusal. */
@@ -23,12 +23,12 @@ export interface ChosenEntries {
 }
 
 /**
- * @param archived the entries of an archive that passed `archiveObjections`
+ * @param archived the entries of an archive that passed `findArchiveProblems`
  * @throws Refusal that lists every requested path that is missing, every link, and files that need a manual restore
  */
-export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWish): ChosenEntries {
+export function chooseEntries(archived: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
   const entries = withoutSelfLinks(archived);
-  const wanted = wish.files.map(relative);
+  const wanted = choice.files.map(relative);
   const isBelow = (path: string, name: string) => path === name || path.startsWith(`${name}/`);
   const missing = wanted.filter((name) => !entries.some((entry) => isBelow(entry.path, name)));
   const inside = entries.filter(
@@ -43,20 +43,20 @@ export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWi
   const isLink = ({ type }: ArchiveEntry) => type === "symlink" || type === "link";
   const refused = [
     ...missing.map((name) => `/${escapeControls(name)}: the archive has nothing of that name`),
-    ...(wish.skipLinks ? [] : all.filter(isLink).map((entry) => `${linkOf(entry)}; --skip-links leaves links out`)),
+    ...(choice.skipLinks ? [] : all.filter(isLink).map((entry) => `${linkText(entry)}; --skip-links leaves links out`)),
     ...all.flatMap((entry) =>
-      unmanageable(entry).map((why) => `${shown(entry)}: ${why}; put it back by hand, with tar`),
+      restoreProblems(entry).map((reason) => `${shown(entry)}: ${reason}; put it back by hand, with tar`),
     ),
   ];
   if (refused.length > 0)
     throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
   const isStale = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !wanted.includes(path);
-  const isGood = (entry: ArchiveEntry) =>
+  const isRestorable = (entry: ArchiveEntry) =>
     !isLink(entry) && !isUnreadableName(entry.path) && !isStale(entry) && !isInUserHome(entry);
   return {
-    chosen: all.filter(isGood),
+    chosen: all.filter(isRestorable),
     leftOut: [
-      ...all.filter(isLink).map(linkOf),
+      ...all.filter(isLink).map(linkText),
       ...all.filter(({ path }) => isUnreadableName(path)).map((entry) => `${shown(entry)}: its name is no UTF-8`),
       ...all.filter(isStale).map((entry) => `${shown(entry)}: the SDN's pods write it; --files can select it by name`),
       ...all.filter(isInUserHome).map((entry) => `${shown(entry)}: it is in a user's home folder; extract it with tar`),
@@ -68,13 +68,13 @@ export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWi
 const isInUserHome = ({ path }: ArchiveEntry): boolean =>
   isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
-export const bulletList = (lines: readonly string[], most = 40): string =>
-  [...lines.slice(0, most), ...(lines.length > most ? [`and ${lines.length - most} more`] : [])]
+export const bulletList = (lines: readonly string[], max = 40): string =>
+  [...lines.slice(0, max), ...(lines.length > max ? [`and ${lines.length - max} more`] : [])]
     .map((line) => `  - ${line}`)
     .join("\n");
 
 const shown = (entry: ArchiveEntry): string => `/${escapeControls(entry.path)}`;
-const linkOf = (entry: ArchiveEntry): string =>
+const linkText = (entry: ArchiveEntry): string =>
   `${shown(entry)}: a ${entry.type === "link" ? "hard link" : "link"} to ${escapeControls(entry.target ?? "")}`;
 
 function relative(file: string): string {
@@ -88,14 +88,14 @@ function relative(file: string): string {
 }
 
 /** The file system's limit for a file name in bytes, minus space for the suffix that a restore adds. */
-const longestName = 255 - 50;
+const maxNameBytes = 255 - 50;
 
-function unmanageable(entry: ArchiveEntry): string[] {
+function restoreProblems(entry: ArchiveEntry): string[] {
   if (entry.type !== "file" || isUnreadableName(entry.path)) return [];
   const name = entry.path.slice(entry.path.lastIndexOf("/") + 1);
   return [
     ...(entry.sha256 === undefined ? ["it has no hash to be proved by"] : []),
-    ...(new TextEncoder().encode(name).length > longestName
+    ...(new TextEncoder().encode(name).length > maxNameBytes
       ? ["its name is too long to keep the old one beside it"]
       : []),
   ];
@@ -120,13 +120,13 @@ export interface FileDifference {
 
 /** `seen` must be in the same order as `chosen`. @throws Refusal if a path has another file type on the host */
 export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly FileOnHost[]): FileDifference[] {
-  const refused = chosen.flatMap((entry, n) => clash(entry, seen[n] ?? { is: "absent" }));
+  const refused = chosen.flatMap((entry, n) => typeConflict(entry, seen[n] ?? { is: "absent" }));
   if (refused.length > 0)
     throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
   return chosen.map((entry, n) => difference(entry, seen[n] as FileDifference["seen"]));
 }
 
-function clash(entry: ArchiveEntry, seen: FileOnHost): string[] {
+function typeConflict(entry: ArchiveEntry, seen: FileOnHost): string[] {
   if (seen.is === "other") return [`${shown(entry)}: on the host ${seen.what}; see what it is and move it away`];
   if (seen.is === "absent" || seen.is === entry.type) return [];
   return [`${shown(entry)}: a ${entry.type} in the archive, a ${seen.is} on the host`];
@@ -143,13 +143,13 @@ function difference(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDiff
 }
 
 /** Formats a difference for the user: `differs 0600 0:0 /etc/etcd/etcd.conf (there: content, mode 0644)`. */
-export function differenceLine({ entry, state, in: changes }: FileDifference): string {
+export function formatFileDiff({ entry, state, in: changes }: FileDifference): string {
   const there = changes.length === 0 ? "" : `  (there: ${changes.join(", ")})`;
   return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${shown(entry)}${entry.type === "folder" ? "/" : ""}${there}`;
 }
 
 /** Daemons load every non-hidden file in these folders. A copy of etcd's manifest would start a second etcd. */
-const foldersReadWhole = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
+const daemonConfigFolders = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
 
 export interface RestoreFileNames {
   /** The parent folder. All three paths are relative to `/`. */
@@ -164,9 +164,9 @@ export function restoreFileNames(path: string, run: string): RestoreFileNames {
   const at = path.lastIndexOf("/");
   const folder = path.slice(0, Math.max(at, 0));
   const name = path.slice(at + 1);
-  const beside = (file: string) => (folder === "" ? file : `${folder}/${file}`);
-  const dot = foldersReadWhole.test(folder) && !name.startsWith(".") ? "." : "";
-  return { folder, stem: beside(`.${name}.restore-`), kept: beside(`${dot}${name}.before-restore-${run}`) };
+  const inFolder = (file: string) => (folder === "" ? file : `${folder}/${file}`);
+  const dot = daemonConfigFolders.test(folder) && !name.startsWith(".") ? "." : "";
+  return { folder, stem: inFolder(`.${name}.restore-`), kept: inFolder(`${dot}${name}.before-restore-${run}`) };
 }
 
 const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
@@ -194,14 +194,14 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
     (entry) =>
       ["link", "symlink"].includes(entry.type) &&
       isWanted(entry) &&
-      pathsBeyond(paths, [`/${entry.path}`]).length === 0,
+      pathsOutside(paths, [`/${entry.path}`]).length === 0,
   );
   const chosen = new Set(files.map(({ path }) => path));
-  const loose = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
-  if (loose !== undefined)
+  const dangling = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
+  if (dangling !== undefined)
     throw new Refusal(
       "restore-unsafe",
-      `${JSON.stringify(`/${loose.path}`)} is a hard link to a file that is not put back`,
+      `${JSON.stringify(`/${dangling.path}`)} is a hard link to a file that is not put back`,
     );
   const above = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);

@@ -1,5 +1,5 @@
 /**
- * The host scripts of a restore. `lookScript` only reads. `putBackScript` receives a list and an archive, checks
+ * The host scripts of a restore. `statFilesScript` only reads. `restoreScript` receives a list and an archive, checks
  * everything, stages each file next to its target, and only then renames. File names are passed NUL-terminated on
  * stdin, never as part of the script.
  */
@@ -29,7 +29,7 @@ const sharedShell = `sound=
 through() { [ "$1" != "$sound" ] || return 1; [ "$(readlink -mn -- "$1"; echo .)" != "$1." ] || { sound=$1; return 1; }; }
 sum() { hash_of=$(sha256sum <"$1") && printf %s "\${hash_of%% *}"; }`;
 
-const lookEach = `set -u
+const statEach = `set -u
 ${sharedShell}
 look() {
   if through "$root/$3"; then echo "$1 through"
@@ -41,23 +41,23 @@ look() {
 }
 while [ $# -gt 0 ]; do look "$1" "$2" "$3"; shift 3; done`;
 
-/** The script reads `lookList` on stdin, and `parseLook` parses its output. */
-export const lookScript = (root: RestoreRoot): string =>
+/** The script reads `statList` on stdin, and `parseFileStats` parses its output. */
+export const statFilesScript = (root: RestoreRoot): string =>
   [
     sh`root=${root}; export root
-each=${lookEach}
+each=${statEach}
 printf 'machine %s\\n' "$(head -c 64 "$root/etc/machine-id" 2>/dev/null)"`,
     forEach(3, "each"),
   ].join("\n");
 
-export const lookList = (chosen: readonly ArchiveEntry[]): Buffer =>
+export const statList = (chosen: readonly ArchiveEntry[]): Buffer =>
   nulTerminated(chosen.map(({ path }, n) => [String(n), path, restoreFileNames(path, "").folder]));
 
 const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
   Buffer.from(rows.map((row) => row.map((field) => `${field}\0`).join("")).join(""));
 
 /** @throws Refusal if the output does not cover every entry */
-export function parseLook(stdout: string, count: number): { machineId: string; seen: FileOnHost[] } {
+export function parseFileStats(stdout: string, count: number): { machineId: string; seen: FileOnHost[] } {
   const lines = stdout.split("\n");
   const machineId = /^machine ([0-9a-f]{32})$/m.exec(stdout)?.[1] ?? "";
   const answers = new Map(lines.map((line) => [line.slice(0, line.indexOf(" ")), line.slice(line.indexOf(" ") + 1)]));
@@ -86,7 +86,7 @@ export interface RestorePlace {
   readonly run: string;
 }
 
-export interface PutBackOptions extends RestorePlace {
+export interface RestoreInput extends RestorePlace {
   /** The entries that are new or differ. */
   readonly changes: readonly FileDifference[];
   /** Whether the archive that follows the list is gzipped. */
@@ -96,7 +96,7 @@ export interface PutBackOptions extends RestorePlace {
 /** The fields are type, path, parent folder, staging path, saved path, mode, uid, gid, sha256 and previous state. */
 const fieldsPerEntry = 10;
 
-export const putBackList = (options: PutBackOptions): Buffer =>
+export const restoreList = (options: RestoreInput): Buffer =>
   nulTerminated(
     options.changes.map(({ entry, seen }) => {
       const { folder, stem, kept } = restoreFileNames(entry.path, options.run);
@@ -181,13 +181,13 @@ done`,
   ].join("\n");
 
 /** Cleans up after a killed run. It is used when there is nothing to restore. */
-export const clearUpScript = (options: RestorePlace): string => beginRestore(options);
+export const cleanUpScript = (options: RestorePlace): string => beginRestore(options);
 
 /**
  * Reads the list (whose length and SHA-256 are in the script) and then the archive from stdin. Prints `restored` on
  * success, or the reason as the last line of stderr. A failure before the first rename removes everything written.
  */
-export function putBackScript(options: PutBackOptions, list: { bytes: number; sha256: string; kib: number }): string {
+export function restoreScript(options: RestoreInput, list: { bytes: number; sha256: string; kib: number }): string {
   return [
     beginRestore(options),
     String.raw`clean() {

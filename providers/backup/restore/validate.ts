@@ -24,22 +24,22 @@ export const isVolumeEntry = ({ path }: Pick<ArchiveEntry, "path">): boolean =>
 export const isUnreadableName = (path: string): boolean => path.includes("\ufffd");
 
 /** Lists every reason to reject the whole archive. File names in the messages are escaped. */
-export function archiveObjections(archive: ArchiveFacts): string[] {
+export function findArchiveProblems(archive: ArchiveFacts): string[] {
   const entries = withoutSelfLinks(archive.entries);
   const kinds = new Map(entries.map((entry) => [entry.path, entry.type]));
   const reasons = archive.entries.flatMap((entry) =>
-    entryObjections(entry, archive.paths, kinds).map((why) => objection(entry.path, why)),
+    entryProblems(entry, archive.paths, kinds).map((reason) => problem(entry.path, reason)),
   );
   return [
     ...reasons,
-    ...doubleObjections(entries),
-    ...(archive.listed === undefined ? [] : manifestObjections(archive.entries, archive.listed)),
+    ...duplicateProblems(entries),
+    ...(archive.listed === undefined ? [] : manifestProblems(archive.entries, archive.listed)),
   ];
 }
 
-const objection = (path: string, why: string): string => `${escapeControls(path.slice(0, 200))}: ${why}`;
+const problem = (path: string, reason: string): string => `${escapeControls(path.slice(0, 200))}: ${reason}`;
 
-function entryObjections(entry: ArchiveEntry, paths: readonly string[], kinds: ReadonlyMap<string, string>): string[] {
+function entryProblems(entry: ArchiveEntry, paths: readonly string[], kinds: ReadonlyMap<string, string>): string[] {
   const { path, type } = entry;
   if (path.startsWith("/")) return ["an absolute name"];
   const parts = path.split("/");
@@ -58,7 +58,7 @@ function entryObjections(entry: ArchiveEntry, paths: readonly string[], kinds: R
 }
 
 /** Nested backup paths can include a file twice. That is harmless unless the two entries differ. */
-function doubleObjections(entries: readonly ArchiveEntry[]): string[] {
+function duplicateProblems(entries: readonly ArchiveEntry[]): string[] {
   const first = new Map<string, string>();
   return entries.flatMap((entry) => {
     if (isUnreadableName(entry.path)) return [];
@@ -66,18 +66,18 @@ function doubleObjections(entries: readonly ArchiveEntry[]): string[] {
     first.set(entry.path, comparableText(entry));
     return before === undefined || before === comparableText(entry)
       ? []
-      : [objection(entry.path, "there twice, and not the same")];
+      : [problem(entry.path, "there twice, and not the same")];
   });
 }
 
-function manifestObjections(entries: readonly ArchiveEntry[], listed: readonly ArchiveEntry[]): string[] {
+function manifestProblems(entries: readonly ArchiveEntry[], listed: readonly ArchiveEntry[]): string[] {
   const wanted = countOf(listed);
   const counts = countOf(entries);
   const names = (more: ReadonlyMap<string, number>, less: ReadonlyMap<string, number>) =>
-    [...more].filter(([words, count]) => (less.get(words) ?? 0) < count).map(([words]) => words.split("\0")[0] ?? "");
+    [...more].filter(([key, count]) => (less.get(key) ?? 0) < count).map(([key]) => key.split("\0")[0] ?? "");
   return [
-    ...names(counts, wanted).map((path) => objection(path, "not as the manifest lists it")),
-    ...names(wanted, counts).map((path) => objection(path, "listed in the manifest, and not so in the archive")),
+    ...names(counts, wanted).map((path) => problem(path, "not as the manifest lists it")),
+    ...names(wanted, counts).map((path) => problem(path, "listed in the manifest, and not so in the archive")),
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Finds a host's local archives that contain a CA, verified and sorted newest first. */
 import { join } from "node:path";
 import { z } from "zod";
-import { type ArchivedCa, authorityPlaces } from "../../cluster/archive/archived-ca.ts";
+import { type ArchivedCa, findArchivedCas } from "../../cluster/archive/archived-ca.ts";
 import { signerFolders } from "../../cluster/paths.ts";
 import { newestFirst } from "../sets.ts";
 import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
@@ -27,9 +27,9 @@ const manifest = z.object({
 });
 
 /** Returns only archives that match their manifests. Stops once every CA that any manifest lists has been found. */
-export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedCa[]> {
+export async function findCaArchives(folder: string, host: string): Promise<ArchivedCa[]> {
   const archives = await tarArchivesIn(join(folder, host));
-  const read = await Promise.all(archives.map((archive) => readAuthorityArchive(archive, host)));
+  const read = await Promise.all(archives.map((archive) => readCaArchive(archive, host)));
   const all = newestFirst(
     read.filter((candidate) => candidate !== undefined),
     ({ takenAt }) => Date.parse(takenAt),
@@ -47,12 +47,12 @@ export async function archivedAuthorities(folder: string, host: string): Promise
 }
 
 /** Reads an archive's manifest. Returns undefined if it belongs to another host or lists no CA. */
-async function readAuthorityArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
+async function readCaArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
   const parsed = manifest.safeParse(await readManifest(archive));
   if (!parsed.success || parsed.data.host !== host) return undefined;
   const { data } = parsed;
   if (data.encrypted !== undefined && data.stored === undefined) return undefined;
-  const places = authorityPlaces(data.entries, data.serials);
+  const places = findArchivedCas(data.entries, data.serials);
   if (places.length === 0) return undefined;
   return {
     archive,

@@ -1,13 +1,13 @@
 /** Downloads a backup that a host has just created, verifies the copy, and gives both files their final names. */
 import { join } from "node:path";
 import type { StoredFile } from "../../engine/lifecycle/probes.ts";
-import type { BackupKind, BackupPlace } from "../../formats/backup-names.ts";
+import type { BackupKind, BackupLocation } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { BackupOptions } from "../apply-archive.ts";
 import { type ReceivedFile, receiveFile } from "./receive.ts";
-import { sealOnHost, storedBackup } from "./verify-copy.ts";
+import { finalizeOnHost, storedBackup } from "./verify-copy.ts";
 
 /**
  * @param onHost the file's size and hash on the host
@@ -18,31 +18,31 @@ export async function fetchBackup(
   host: RemoteHost,
   options: BackupOptions,
   kind: BackupKind,
-  place: BackupPlace,
-  there: { bytes: number; sha256: string },
-  prove: (arrival: ReceivedFile) => Promise<object>,
+  place: BackupLocation,
+  onHost: { bytes: number; sha256: string },
+  verify: (received: ReceivedFile) => Promise<object>,
 ): Promise<StoredFile & { path: string }> {
   const what = `copying ${place.path} to ${join(options.archive, host.name)}`;
   const delivery = {
     script: sh`cat -- ${place.part}`,
     what,
-    announced: there.bytes,
+    announced: onHost.bytes,
     into: join(options.archive, host.name, place.file),
     encryption: options.encryption,
     say: options.say,
   };
-  const arrival = await receiveFile(host, delivery, async (arrived) => {
+  const received = await receiveFile(host, delivery, async (arrived) => {
     const [bytes, sha256] = [arrived.bytes, await arrived.sha256()];
-    if (bytes !== there.bytes || sha256 !== there.sha256)
+    if (bytes !== onHost.bytes || sha256 !== onHost.sha256)
       throw new RemoteError({
         host: host.name,
         what,
         outcome: "failed",
-        seen: `${bytes} bytes of sha256 ${sha256} came, announced were ${there.bytes} of ${there.sha256}`,
+        seen: `${bytes} bytes of sha256 ${sha256} came, announced were ${onHost.bytes} of ${onHost.sha256}`,
         remedy: "try again; if it happens again, look at that host's disk",
       });
-    const proved = await prove(arrived);
-    await sealOnHost(host, arrived, place);
+    const extraFields = await verify(arrived);
+    await finalizeOnHost(host, arrived, place);
     const encrypted =
       options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
     const takenAt = new Date().toISOString();
@@ -54,8 +54,8 @@ export async function fetchBackup(
       ...storedBackup(place, arrived, sha256),
       takenAt,
       ...encrypted,
-      ...proved,
+      ...extraFields,
     };
   });
-  return storedBackup(place, arrival, there.sha256);
+  return storedBackup(place, received, onHost.sha256);
 }

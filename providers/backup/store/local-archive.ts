@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import type { ArchiveState, StoredFile } from "../../engine/lifecycle/probes.ts";
 
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
-const hashedUpTo = 256 * 1024 * 1024;
+const maxHashedBytes = 256 * 1024 * 1024;
 
 /** Checks an archive against its record. @throws any file system error other than a missing file */
 export async function archiveState(record: StoredFile): Promise<ArchiveState> {
@@ -17,19 +17,19 @@ export async function archiveState(record: StoredFile): Promise<ArchiveState> {
   });
   if (stats === undefined) return "gone";
   if (!stats.isFile() || stats.size !== bytes) return "altered";
-  return bytes > hashedUpTo || (await hashFile(record.archive)) === sha256 ? "there" : "altered";
+  return bytes > maxHashedBytes || (await hashFile(record.archive)) === sha256 ? "there" : "altered";
 }
 
 /** Caches hashes, so that a file is not hashed again while its size, timestamps and inode are unchanged. */
 const knownHashes = new Map<string, string>();
 
 /** Checks that the stored file, encrypted or not, still has the size and hash that its manifest lists. */
-export async function isUnaltered(candidate: Readonly<StoredFile>, trusting = true): Promise<boolean> {
+export async function isUnaltered(candidate: Readonly<StoredFile>, useCache = true): Promise<boolean> {
   const wanted = candidate.stored ?? candidate;
   const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
   if (stats?.isFile() !== true || stats.size !== BigInt(wanted.bytes)) return false;
   const key = [candidate.archive, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
-  const known = trusting ? knownHashes.get(key) : undefined;
+  const known = useCache ? knownHashes.get(key) : undefined;
   const hash = known ?? (await hashFile(candidate.archive).catch(() => ""));
   knownHashes.set(key, hash);
   return hash === wanted.sha256;
@@ -91,18 +91,18 @@ export function manifestPath(archive: string): string {
 }
 
 /** Writes a manifest atomically. `onWritten` runs before it appears, as a manifest marks its archive complete. */
-export async function writeManifest(archive: string, content: object, before: () => Promise<void>): Promise<void> {
+export async function writeManifest(archive: string, content: object, onWritten: () => Promise<void>): Promise<void> {
   const path = manifestPath(archive);
   const part = `${path}.part`;
   await rm(part, { force: true });
   const file = await open(part, "wx", 0o600);
   try {
-    await file.writeFile(inLines(content));
+    await file.writeFile(formatJsonLines(content));
     await file.sync();
   } finally {
     await file.close();
   }
-  await before();
+  await onWritten();
   await rename(part, path);
 }
 
@@ -116,7 +116,7 @@ export class RawJson {
 const jsonOf = (value: unknown): string => (value instanceof RawJson ? value.json : JSON.stringify(value));
 
 /** Yields readable JSON in chunks, with one line per key and one line per array element. */
-function* inLines(content: object): Iterable<string> {
+function* formatJsonLines(content: object): Iterable<string> {
   const shown = Object.entries(content).filter(([, value]) => value !== undefined);
   for (const [at, [key, value]] of shown.entries()) {
     yield `${at === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
@@ -135,12 +135,12 @@ function* inLines(content: object): Iterable<string> {
 }
 
 /** The limit is high because a master's manifest lists roughly ten thousand files. */
-const largestManifest = 256 * 1024 * 1024;
+const maxManifestBytes = 256 * 1024 * 1024;
 
 /** Returns the parsed manifest, or undefined if it is missing, is not JSON, or is too large. */
 export async function readManifest(archive: string): Promise<unknown> {
   try {
-    if ((await lstat(manifestPath(archive))).size > largestManifest) return undefined;
+    if ((await lstat(manifestPath(archive))).size > maxManifestBytes) return undefined;
     return JSON.parse(await readFile(manifestPath(archive), "utf8"));
   } catch {
     return undefined;

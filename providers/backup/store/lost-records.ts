@@ -1,7 +1,7 @@
 /** Finds recorded archives that are missing or altered. Those of retired hosts cannot be created again. */
 import type { LocalProbes, StoredFile } from "../../engine/lifecycle/probes.ts";
 import type { StepRecord } from "../../engine/lifecycle/resource-definition.ts";
-import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
 import { lostBackups } from "./local-archive.ts";
 
 /** Keyed by host name. */
@@ -49,4 +49,4 @@ export const withLaterArchives = (
   records: ArchiveRecords,
   kind: "master" | "etcd-config",
   probes: LocalProbes,
-): Promise<ArchiveRecords> => awaitValues(records, (record) => probes.orLaterBackup(record, kind));
+): Promise<ArchiveRecords> => mapValuesAsync(records, (record) => probes.orLaterBackup(record, kind));

@@ -7,12 +7,12 @@ import { z } from "zod";
 import { maxFileBytes } from "../../cluster/host/framed-output.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
-import { backupRunIn } from "../../formats/backup-names.ts";
+import { parseBackupSet } from "../../formats/backup-names.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
-import { backupsAmong, isInFuture, newestFirst, timeOfSet } from "../sets.ts";
+import { backupFilesIn, isInFuture, newestFirst, timeOfSet } from "../sets.ts";
 import { readManifest, tarArchivesIn } from "./local-archive.ts";
 import { decryptionOptionsFor, plainTar } from "./open-archive.ts";
 import { readEntries } from "./tar-entries.ts";
@@ -49,15 +49,15 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
 /** Returns a message for each newer archive that was skipped because of an unusable manifest or a future date. */
 export async function skippedArchives(chosen: string): Promise<string[]> {
   const folder = dirname(chosen);
-  const newer = backupsAmong(await readdir(folder), folder, basename(folder)).filter(
-    ({ kind, set }) => kind === "master" && set > backupRunIn(chosen),
+  const newer = backupFilesIn(await readdir(folder), folder, basename(folder)).filter(
+    ({ kind, set }) => kind === "master" && set > parseBackupSet(chosen),
   );
-  const sentences = newer.map(async ({ archive, set }) => {
+  const messages = newer.map(async ({ archive, set }) => {
     if (!manifestSchema.safeParse(await readManifest(archive)).success)
       return `the manifest of ${archive} is missing or damaged`;
     return isInFuture(timeOfSet(set), Date.now()) ? `${archive} is dated in the future` : [];
   });
-  return (await Promise.all(sentences)).flat();
+  return (await Promise.all(messages)).flat();
 }
 
 export interface ArchivedFile {
@@ -107,7 +107,7 @@ export async function readVerifiedFiles(
   });
 }
 
-export function packedInTar(files: readonly ArchivedFile[]): Promise<Buffer> {
+export function packAsTar(files: readonly ArchivedFile[]): Promise<Buffer> {
   const pack = tar.pack();
   for (const { entry, bytes } of files)
     pack.entry({ name: entry.path, mode: Number.parseInt(entry.mode, 8), uid: entry.uid, gid: entry.gid }, bytes);

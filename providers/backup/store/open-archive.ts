@@ -33,8 +33,8 @@ const isEncrypted = (path: string): boolean => path.endsWith(".age");
 export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const stored = createReadStream(path, { highWaterMark: 1 << 18 });
   if (!(options.encrypted ?? isEncrypted(path))) return stored;
-  const identity = options.identity ?? (await identityIn(path, options.identityFile));
-  const decrypter = decrypterOf(path, identity, stored);
+  const identity = options.identity ?? (await readAgeKey(path, options.identityFile));
+  const decrypter = createDecrypter(path, identity, stored);
   try {
     return Readable.fromWeb((await decrypter.decrypt(toWebStream(stored))) as ReadableStream);
   } catch (cause) {
@@ -48,7 +48,7 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
 }
 
 /** age's error for a mistyped identity quotes the secret key, so it is not passed on, even as a cause. */
-function decrypterOf(path: string, identity: string, stored: Readable): Decrypter {
+function createDecrypter(path: string, identity: string, stored: Readable): Decrypter {
   const decrypter = new Decrypter();
   try {
     decrypter.addIdentity(identity);
@@ -71,7 +71,7 @@ export async function plainTar(path: string, options: DecryptionOptions = {}): P
 /** Decompresses a stream, and forwards any error from the source. */
 export const gunzipped = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
 
-async function identityIn(path: string, file: string | undefined): Promise<string> {
+async function readAgeKey(path: string, file: string | undefined): Promise<string> {
   if (file === undefined)
     throw new Refusal(
       "backup-identity",

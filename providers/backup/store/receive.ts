@@ -14,7 +14,7 @@ import { type Encryption, encryptBytes } from "../../remote/machine/encryption.t
 import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
 
-export interface FileDelivery {
+export interface FileTransfer {
   /** The script that prints the file's content to stdout. */
   readonly script: string;
   /** The purpose of the transfer in its -ing form, for messages: `copying /backup/…`. */
@@ -46,11 +46,11 @@ export interface ReceivedFile {
 }
 
 /** The download size is limited, so that a host cannot fill the local disk. */
-const toleratedBytes = (announced: number): number => announced * 1.2 + 65_536;
+const maxAcceptedBytes = (announced: number): number => announced * 1.2 + 65_536;
 /** The local disk space that must always remain free. */
 const reservedBytes = 64 * 2 ** 20;
 /** Free disk space is checked again each time this many bytes have arrived. */
-const stride = 32 * 2 ** 20;
+const diskCheckBytes = 32 * 2 ** 20;
 
 /**
  * The file gets its final name only after the command has succeeded and `verify` has returned.
@@ -59,20 +59,20 @@ const stride = 32 * 2 ** 20;
  */
 export async function receiveFile(
   host: RemoteHost,
-  delivery: FileDelivery,
-  seal: (arrival: ReceivedFile) => Promise<object>,
+  transfer: FileTransfer,
+  verify: (received: ReceivedFile) => Promise<object>,
 ): Promise<ReceivedFile> {
-  const archive = `${delivery.into}${delivery.encryption === undefined ? "" : ".age"}`;
+  const archive = `${transfer.into}${transfer.encryption === undefined ? "" : ".age"}`;
   const part = `${archive}.part`;
   await makePrivateFolder(dirname(archive));
   await removeOldParts(archive);
-  await checkRoomHere(dirname(archive), delivery);
+  await checkLocalSpace(dirname(archive), transfer);
   try {
-    const arrival = await copy(host, delivery, archive, part);
-    const manifest = await seal(arrival);
+    const received = await copy(host, transfer, archive, part);
+    const manifest = await verify(received);
     await writeManifest(archive, manifest, () => rename(part, archive));
     await syncFolderOf(archive);
-    return arrival;
+    return received;
   } finally {
     await rm(part, { force: true });
     await rm(`${manifestPath(archive)}.part`, { force: true });
@@ -90,39 +90,39 @@ const stampIn = (name: string): string | undefined =>
 async function removeOldParts(archive: string): Promise<void> {
   const [folder, own] = [dirname(archive), basename(archive)];
   const isOld = (name: string): boolean => name.startsWith(own) || ![undefined, stampIn(own)].includes(stampIn(name));
-  const left = (await readdir(folder)).filter((name) => name.endsWith(".part") && isOld(name));
-  await Promise.all(left.map((name) => rm(join(folder, name), { force: true })));
+  const stale = (await readdir(folder)).filter((name) => name.endsWith(".part") && isOld(name));
+  await Promise.all(stale.map((name) => rm(join(folder, name), { force: true })));
 }
 
-async function checkRoomHere(folder: string, delivery: FileDelivery): Promise<void> {
+async function checkLocalSpace(folder: string, transfer: FileTransfer): Promise<void> {
   const free = await freeBytes(folder);
-  if (free < 2 * delivery.announced + reservedBytes)
+  if (free < 2 * transfer.announced + reservedBytes)
     throw new Refusal(
       "no-room",
-      `refusing to copy ${basename(delivery.into)} to ${folder}: ${megabytes(free)} free, twice its ${megabytes(delivery.announced)} and a reserve of ${megabytes(reservedBytes)} wanted; free some, or name another backup.archive`,
+      `refusing to copy ${basename(transfer.into)} to ${folder}: ${megabytes(free)} free, twice its ${megabytes(transfer.announced)} and a reserve of ${megabytes(reservedBytes)} wanted; free some, or name another backup.archive`,
     );
 }
 
-async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, part: string): Promise<ReceivedFile> {
+async function copy(host: RemoteHost, transfer: FileTransfer, archive: string, part: string): Promise<ReceivedFile> {
   const fail = (seen: string, remedy: string, cause?: unknown) =>
-    new RemoteError({ host: host.name, what: delivery.what, outcome: "failed", seen, remedy, cause });
+    new RemoteError({ host: host.name, what: transfer.what, outcome: "failed", seen, remedy, cause });
   // The timeout assumes at least 1 MB/s, and is never less than ten minutes.
-  const options = { what: delivery.what, deadline: Math.max(600, Math.ceil(delivery.announced / 1e6)), idle: 120 };
-  const { stdout, done } = await host.stream(delivery.script, options);
-  const { encryption } = delivery;
+  const options = { what: transfer.what, deadline: Math.max(600, Math.ceil(transfer.announced / 1e6)), idle: 120 };
+  const { stdout, done } = await host.stream(transfer.script, options);
+  const { encryption } = transfer;
   // An unencrypted copy is hashed from disk later. An encrypted copy has to be hashed in transit.
-  const plain = meter(encryption !== undefined);
-  const kept = meter(true);
-  const progress = everyFewSeconds(delivery, host.name);
-  const sweepMemory = memorySweeper();
+  const plain = byteCounter(encryption !== undefined);
+  const onDisk = byteCounter(true);
+  const progress = progressReporter(transfer, host.name);
+  const maybeRunGc = periodicGc();
   let checkedAt = 0;
   async function* watched(): AsyncIterable<Uint8Array> {
     for await (const chunk of stdout as AsyncIterable<Buffer>) {
       plain.take(chunk);
       progress(plain.bytes());
-      if (plain.bytes() > toleratedBytes(delivery.announced))
-        throw fail(`more than 1.2 times the announced ${delivery.announced} bytes came`, "look at that host");
-      if (plain.bytes() - checkedAt > stride) {
+      if (plain.bytes() > maxAcceptedBytes(transfer.announced))
+        throw fail(`more than 1.2 times the announced ${transfer.announced} bytes came`, "look at that host");
+      if (plain.bytes() - checkedAt > diskCheckBytes) {
         checkedAt = plain.bytes();
         if ((await freeBytes(dirname(part))) < reservedBytes)
           throw fail(
@@ -130,23 +130,23 @@ async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, p
             "free some, or name another backup.archive",
           );
       }
-      if (delivery.tap !== undefined && !isTaken(delivery.tap, chunk)) await roomIn(delivery.tap);
-      sweepMemory(chunk.length);
+      if (transfer.tap !== undefined && !writeToTap(transfer.tap, chunk)) await waitForDrain(transfer.tap);
+      maybeRunGc(chunk.length);
       yield chunk;
     }
-    delivery.tap?.end();
+    transfer.tap?.end();
   }
-  const stream = encryption === undefined ? watched() : kept.through(encryptBytes(watched(), encryption));
+  const stream = encryption === undefined ? watched() : onDisk.through(encryptBytes(watched(), encryption));
   const writing = writeFile(part, stream).finally(() => stdout.destroy());
   // A local write error takes priority, because the host's command then fails only for lack of a reader.
   const [written, ending] = await Promise.allSettled([writing, done]);
   if (written.status === "rejected" || ending.status === "rejected" || ending.value.code !== 0)
-    delivery.tap?.destroy(new Error("the transfer broke"));
+    transfer.tap?.destroy(new Error("the transfer broke"));
   // However, the host's own error is more useful than a write error that only says that the stream ended.
-  if (ending.status === "fulfilled" && ending.value.code !== 0 && isHostsEnd(written))
+  if (ending.status === "fulfilled" && ending.value.code !== 0 && noLocalWriteError(written))
     throw new RemoteError({
       host: host.name,
-      what: delivery.what,
+      what: transfer.what,
       outcome: "failed",
       seen: `exit ${ending.value.code}`,
       exit: ending.value.code,
@@ -155,12 +155,12 @@ async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, p
   if (written.status === "rejected") {
     const reason: unknown = written.reason;
     if (reason instanceof RemoteError || reason instanceof Refusal) throw reason;
-    if (ending.status === "rejected" && isHostsEnd(written)) throw ending.reason;
+    if (ending.status === "rejected" && noLocalWriteError(written)) throw ending.reason;
     const seen = reason instanceof Error ? escapeControls(reason.message) : String(reason);
     throw fail(seen, "see that this machine can write there, and has room", reason);
   }
   if (ending.status === "rejected") throw ending.reason;
-  const stored = encryption === undefined ? {} : { stored: { bytes: kept.bytes(), sha256: kept.sha256() } };
+  const stored = encryption === undefined ? {} : { stored: { bytes: onDisk.bytes(), sha256: onDisk.sha256() } };
   const opened = () => openArchive(part, { identity: encryption?.ownIdentity, encrypted: encryption !== undefined });
   let hash: Promise<string> | undefined;
   const sha256 = () => (hash ??= encryption === undefined ? hashFile(part) : Promise.resolve(plain.sha256()));
@@ -168,7 +168,7 @@ async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, p
 }
 
 /** Checks that the write succeeded, or failed only because the host's stream ended. */
-const isHostsEnd = (written: PromiseSettledResult<void>): boolean =>
+const noLocalWriteError = (written: PromiseSettledResult<void>): boolean =>
   written.status === "fulfilled" ||
   written.reason instanceof RemoteError ||
   (written.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
@@ -210,28 +210,28 @@ async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promi
 const blockSize = 1 << 20;
 
 /** Writes a chunk to the tap, and returns whether its reader is ready for more. */
-function isTaken(tap: Writable, chunk: Uint8Array): boolean {
+function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
   if (tap.destroyed) throw tap.errored ?? new Error("nobody reads the archive any more");
   return tap.write(chunk);
 }
 
 /** Waits until the tap's reader is ready for more. @throws if the reader has stopped */
-async function roomIn(tap: Writable): Promise<void> {
-  const over = new AbortController();
+async function waitForDrain(tap: Writable): Promise<void> {
+  const abort = new AbortController();
   try {
     await Promise.race([
-      once(tap, "drain", { signal: over.signal }),
-      once(tap, "close", { signal: over.signal }).then(() => {
+      once(tap, "drain", { signal: abort.signal }),
+      once(tap, "close", { signal: abort.signal }).then(() => {
         throw tap.errored ?? new Error("nobody reads the archive any more");
       }),
     ]);
   } finally {
-    over.abort();
+    abort.abort();
   }
 }
 
 /** Counts bytes, and also hashes them if `hashing` is true. */
-function meter(hashing: boolean) {
+function byteCounter(hashing: boolean) {
   const hash = createHash("sha256");
   let bytes = 0;
   const take = (chunk: Uint8Array) => {
@@ -248,14 +248,14 @@ function meter(hashing: boolean) {
 }
 
 /** Returns a function that reports progress, at most once every five seconds. */
-function everyFewSeconds(delivery: FileDelivery, hostName: string): (size: number) => void {
+function progressReporter(transfer: FileTransfer, hostName: string): (size: number) => void {
   let last = performance.now();
   return (size) => {
     if (performance.now() - last < 5000) return;
     last = performance.now();
-    const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, delivery.announced)));
-    delivery.say(
-      `${hostName}: ${basename(delivery.into)}: ${megabytes(size)} of ${megabytes(delivery.announced)} copied (${percent} %)`,
+    const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, transfer.announced)));
+    transfer.say(
+      `${hostName}: ${basename(transfer.into)}: ${megabytes(size)} of ${megabytes(transfer.announced)} copied (${percent} %)`,
     );
   };
 }
@@ -285,14 +285,14 @@ function collector(): Collector {
 }
 const collectGarbage = collector();
 
-const bytesBetween = 4 * 2 ** 20;
+const bytesBetweenGcs = 4 * 2 ** 20;
 
 /** Returns a function to call with the size of each used buffer. It triggers a garbage collection periodically. */
-function memorySweeper(): (bytes: number) => void {
+function periodicGc(): (bytes: number) => void {
   let passed = 0;
   return (bytes) => {
     passed += bytes;
-    if (passed < bytesBetween) return;
+    if (passed < bytesBetweenGcs) return;
     passed = 0;
     collectGarbage({ type: "minor" });
   };

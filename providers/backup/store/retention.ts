@@ -6,8 +6,8 @@ import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/sh
 import { truncatedList } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
-import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, sparedSets } from "../retention.ts";
-import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet } from "../sets.ts";
+import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, setsToKeep } from "../retention.ts";
+import { type ListedBackup, backupSetsOf, backupFilesIn, isCompleteSet } from "../sets.ts";
 import { manifestPath, readManifest } from "./local-archive.ts";
 import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
 
@@ -34,7 +34,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     return;
   }
   const local = await checkBackups(relevantFiles(await ofThisCluster(stored, current, options), current));
-  warnOfUncounted(local, options);
+  warnAboutIgnored(local, options);
   for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
     if (!hasManifestSize) continue;
     // Delete the archive first, because an archive without a manifest would never be deleted.
@@ -44,7 +44,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
   const remote = (await Promise.all(hosts.map((host) => listCopies(host, local, options)))).flat();
-  const expired = expiredBackups(remote, { ...options, spared: sparedSets(local, options) });
+  const expired = expiredBackups(remote, { ...options, spared: setsToKeep(local, options) });
   await Promise.all(hosts.map((host) => removeCopies(host, expired, options)));
 }
 
@@ -89,11 +89,11 @@ function relevantFiles(stored: readonly ListedBackup[], current: readonly Listed
   return stored.filter((file) => series.has(seriesOf(file)) || withSnapshot.has(file.set));
 }
 
-function warnOfUncounted(local: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
-  const ahead = backupSetsOf(local, now).flatMap(({ name, isAhead }) => (isAhead ? name : []));
-  if (ahead.length > 0)
+function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
+  const futureSets = backupSetsOf(local, now).flatMap(({ name, isAhead }) => (isAhead ? name : []));
+  if (futureSets.length > 0)
     warn(
-      `${archive} has sets that are dated in the future: ${truncatedList(ahead, 3)}. They are not counted and not removed. ` +
+      `${archive} has sets that are dated in the future: ${truncatedList(futureSets, 3)}. They are not counted and not removed. ` +
         "Check this machine's clock; if it is right, delete their files here and on the hosts.",
     );
   const damaged = local.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
@@ -124,12 +124,12 @@ async function listCopies(
     warn(`Old backups on ${host.name} were not removed: ${sizes.unreachable}`);
     return [];
   }
-  const twins = new Map(local.map((file) => [posix.basename(file.archive, ".age"), file]));
+  const localCopies = new Map(local.map((file) => [posix.basename(file.archive, ".age"), file]));
   const names = [...sizes.keys()].filter((name) => !name.endsWith(".age"));
-  return backupsAmong(names, folder, host.name).map((file) => {
+  return backupFilesIn(names, folder, host.name).map((file) => {
     const name = posix.basename(file.archive);
-    const [bytes, twin] = [sizes.get(name), twins.get(name)];
-    return { ...file, verified: twin === undefined ? bytes !== 0 : twin.verified && twin.plainBytes === bytes };
+    const [bytes, copy] = [sizes.get(name), localCopies.get(name)];
+    return { ...file, verified: copy === undefined ? bytes !== 0 : copy.verified && copy.plainBytes === bytes };
   });
 }
 
@@ -137,15 +137,15 @@ const parseSizes = (stdout: string): Map<string, number> =>
   new Map([...stdout.matchAll(/(?<=^|\0)(\d{1,15}) ([^\0]+)\0/g)].map(([, bytes, name = ""]) => [name, Number(bytes)]));
 
 /** The number of paths that fit in one command. */
-const removedAtOnce = 100;
+const removalBatchSize = 100;
 
 async function removeCopies(host: RemoteHost, expired: readonly BackupCopy[], options: PruneOptions): Promise<void> {
   const paths = expired.filter((file) => file.host === host.name).map(({ archive }) => archive);
   try {
-    for (let at = 0; at < paths.length; at += removedAtOnce) {
-      const some = paths.slice(at, at + removedAtOnce);
-      await host.run(removeBackupsScript(some), { what: "removing old backups", deadline: 300 });
-      for (const path of some) options.say(`${host.name}: removed ${path}`);
+    for (let at = 0; at < paths.length; at += removalBatchSize) {
+      const batch = paths.slice(at, at + removalBatchSize);
+      await host.run(removeBackupsScript(batch), { what: "removing old backups", deadline: 300 });
+      for (const path of batch) options.say(`${host.name}: removed ${path}`);
     }
   } catch (error) {
     options.warn(`Old backups on ${host.name} were not removed: ${messageOf(error)}`);

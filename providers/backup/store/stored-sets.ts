@@ -3,12 +3,12 @@ import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
 import type { StoredFile, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
-import { type BackupKind, backupRunIn } from "../../formats/backup-names.ts";
+import { type BackupKind, parseBackupSet } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
-import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
-import type { Rehearsal, SnapshotRecord } from "../snapshot-record.ts";
+import { type ListedBackup, backupSetsOf, backupFilesIn, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
+import type { TestRestore, SnapshotRecord } from "../snapshot-record.ts";
 import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 
 const namesIn = (folder: string): Promise<string[]> =>
@@ -23,7 +23,7 @@ const namesIn = (folder: string): Promise<string[]> =>
 /** @param archive the local backup folder @throws Refusal if the folder exists but cannot be read */
 export async function storedBackups(archive: string): Promise<ListedBackup[]> {
   const hosts = (await namesIn(archive)).filter(isHostName);
-  const each = hosts.map(async (host) => backupsAmong(await namesIn(join(archive, host)), join(archive, host), host));
+  const each = hosts.map(async (host) => backupFilesIn(await namesIn(join(archive, host)), join(archive, host), host));
   return (await Promise.all(each)).flat();
 }
 
@@ -82,7 +82,7 @@ export async function lastCompleteBackups(
  * @param schema the fields to read from the replacement's manifest
  * @param parts additional files that belong to the recorded backup
  */
-export async function successorOfLost<T extends z.infer<typeof storedFileSchema>>(
+export async function findReplacement<T extends z.infer<typeof storedFileSchema>>(
   recorded: StoredFile,
   kind: BackupKind,
   schema: z.ZodType<T>,
@@ -93,7 +93,7 @@ export async function successorOfLost<T extends z.infer<typeof storedFileSchema>
   const later = (await storedBackups(dirname(folder))).filter(
     (file) =>
       file.kind === kind &&
-      file.set > backupRunIn(recorded.archive) &&
+      file.set > parseBackupSet(recorded.archive) &&
       (kind === "etcd-snapshot" || file.host === basename(folder)),
   );
   for (const { archive } of newestFirst(later, ({ set }) => timeOfSet(set), Date.now())) {
@@ -107,11 +107,11 @@ const snapshotManifest = storedFileSchema.extend({
   revision: z.string(),
   keys: z.number(),
   liveKeys: z.number(),
-  rehearsal: z.custom<Rehearsal>((value) => typeof value === "object" && value !== null),
+  rehearsal: z.custom<TestRestore>((value) => typeof value === "object" && value !== null),
   v2: storedFileSchema.omit({ takenAt: true }).extend({ archive: z.string() }).nullable(),
 });
 
-export async function orLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
-  const later = await successorOfLost(record, "etcd-snapshot", snapshotManifest, record.v2 ? [record.v2] : []);
+export async function snapshotOrSuccessor(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
+  const later = await findReplacement(record, "etcd-snapshot", snapshotManifest, record.v2 ? [record.v2] : []);
   return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }

@@ -9,10 +9,10 @@ import { sumOf } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** This is more than any master has. The limit keeps a malicious archive from exhausting local memory. */
-const mostEntries = 1_000_000;
+const maxEntries = 1_000_000;
 /** Sparse files up to this size in bytes, including holes, are hashed. Larger ones are listed without a hash. */
-const mostSparse = 2 ** 36;
-const mostCaptured = 4096;
+const maxSparseBytes = 2 ** 36;
+const defaultCaptureBytes = 4096;
 
 export interface EntryListener {
   /** Called for each entry, in archive order. */
@@ -28,14 +28,14 @@ export interface EntryListener {
  * Reads an uncompressed tar stream to its end. In file names, bytes that are not valid UTF-8 appear as U+FFFD.
  * @throws tar-stream's Error if the stream is truncated or is not a tar; Refusal for more than a million entries
  */
-export async function readEntries(plain: Readable, reading: EntryListener): Promise<void> {
+export async function readEntries(plain: Readable, listener: EntryListener): Promise<void> {
   const extract = tar.extract();
   const read = (async () => {
     let count = 0;
     for await (const entry of extract) {
-      if ((count += 1) > mostEntries)
-        throw new Refusal("backup-altered", `the archive holds more than ${mostEntries} entries`);
-      reading.each(await archiveEntry(entry.header, entry as AsyncIterable<Buffer>, reading));
+      if ((count += 1) > maxEntries)
+        throw new Refusal("backup-altered", `the archive holds more than ${maxEntries} entries`);
+      listener.each(await archiveEntry(entry.header, entry as AsyncIterable<Buffer>, listener));
     }
   })();
   await Promise.all([pipeline(plain, extract), read]);
@@ -52,7 +52,7 @@ const entryTypes: Readonly<Record<string, ArchiveEntry["type"]>> = {
 async function archiveEntry(
   header: tar.Header,
   body: AsyncIterable<Buffer>,
-  reading: EntryListener,
+  listener: EntryListener,
 ): Promise<ArchiveEntry> {
   const pax = header.pax as Readonly<Record<string, string>> | null | undefined;
   const path = (pax?.["GNU.sparse.name"] ?? header.name).replace(/\/+$/, "");
@@ -60,8 +60,8 @@ async function archiveEntry(
   const sparse = pax?.["GNU.sparse.realsize"] === undefined ? undefined : Number(pax["GNU.sparse.realsize"]);
   const hash = createHash("sha256");
   const text: Buffer[] = [];
-  const wanted = type === "file" && reading.capture?.(path) === true;
-  const { most = mostCaptured } = reading;
+  const wanted = type === "file" && listener.capture?.(path) === true;
+  const { most = defaultCaptureBytes } = listener;
   let kept = 0;
   const take = (chunk: Buffer) => {
     hash.update(chunk);
@@ -69,7 +69,7 @@ async function archiveEntry(
     kept += chunk.length;
   };
   const whole = sparse === undefined ? await plainBody(body, take) : await sparseBody(body, sparse, take);
-  if (wanted) reading.captured?.(path, Buffer.concat(text).toString("latin1"));
+  if (wanted) listener.captured?.(path, Buffer.concat(text).toString("latin1"));
   return {
     path,
     type,
@@ -101,7 +101,7 @@ async function sparseBody(
   let piece = 0;
   let at = 0;
   let left = 0;
-  const fits = realSize <= mostSparse;
+  const fits = realSize <= maxSparseBytes;
   const zeros = async (upTo: number) => {
     while (fits && at < upTo) {
       const length = Math.min(zeroBlock.length, upTo - at);

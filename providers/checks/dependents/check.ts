@@ -24,7 +24,7 @@ export const resumedRetirements = (stored: Ledger): string[] =>
   );
 
 export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<PreflightResult> =>
-  mergeCheckResults(hostsToCheck(change).map((name) => judgeHost(name, world, change, resumed.includes(name))));
+  mergeCheckResults(hostsToCheck(change).map((name) => checkHost(name, world, change, resumed.includes(name))));
 
 /**
  * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
@@ -53,22 +53,22 @@ const formatDependents = (name: string, { found, unchecked }: Dependents): strin
     escapeControls(line),
   );
 
-function judgeHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
+function checkHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
   const { found, unchecked } = findDependents(name, world, change);
   const isGone = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // A half-drained node can wait safely, and finishing its drain would stop the last router.
-  const stopsBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
+  const blocksEvenIfBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
     !change.settings.acknowledge.includes(item.loss.risk) &&
-    (stopsBegun(item.loss) || !(isGone || hasBegun));
+    (blocksEvenIfBegun(item.loss) || !(isGone || hasBegun));
   const losses = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
   return {
-    refusals: losses.map((some) => {
-      const relations = some.map(({ relation }) => relation).join("; it ");
-      const remedy = [...new Set(some.map(({ loss }) => loss.remedy))].join("; ");
-      return refuseLoss(`${name} ${relations}`, relations, { ...some[0].loss, remedy });
+    refusals: losses.map((group) => {
+      const relations = group.map(({ relation }) => relation).join("; it ");
+      const remedy = [...new Set(group.map(({ loss }) => loss.remedy))].join("; ");
+      return refuseLoss(`${name} ${relations}`, relations, { ...group[0].loss, remedy });
     }),
     passing: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
     left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),

@@ -14,6 +14,6 @@ export async function collectStorage(
   const host = masterToQuery(session, world, change);
   if (host === undefined || hostsToCheck(change).length === 0) return {};
   const { probes } = session.driver;
-  const room = (await collect("room")).room ?? (await probes.capacity(host));
-  return { room, storage: await probes.storage(host, ifKnown(room)) };
+  const capacity = (await collect("room")).room ?? (await probes.capacity(host));
+  return { room: capacity, storage: await probes.storage(host, ifKnown(capacity)) };
 }

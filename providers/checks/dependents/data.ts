@@ -14,23 +14,23 @@ import { ifKnown, ifReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { firstFew, hasPodEnded, namespacedName } from "../../actions/drain/dry-run.ts";
+import { firstFew, hasPodTerminated, namespacedName } from "../../actions/drain/dry-run.ts";
 
 export function findStoredData(name: string, world: World, change: Change): Dependents {
   const { storage, room } = world;
   if (storage === undefined) return joinDependents([]);
-  const ofPods = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
-  const parts = [...ofPods, findStorageGroups(name, world, change)].map((found) => ({ found }));
-  const unlisted = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
+  const podData = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
+  const parts = [...podData, findStorageGroups(name, world, change)].map((found) => ({ found }));
+  const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
     text: `could not list the pods (${reason}), so their hostPath mounts, routers and registries were not checked`,
   }));
   if ("unknown" in storage) {
     const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volumes-unanswered" } as const;
     const text = `could not check which volumes are on ${name} (${storage.unknown})`;
-    return joinDependents([...parts, { unchecked: [{ text, loss }, ...unlisted] }]);
+    return joinDependents([...parts, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
   const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
-  return joinDependents([...volumes, ...parts, { unchecked: unlisted }]);
+  return joinDependents([...volumes, ...parts, { unchecked: podListErrors }]);
 }
 
 const dataLoss = (name: string, remedy = "move the data to another host"): Loss => ({
@@ -63,13 +63,13 @@ export function findServedVolumes(
       .filter((pod) => isRemote(pod.volumes))
       .map((pod) => ({ ...pod.volumes, shown: `of the pod ${namespacedName(pod)}` })),
   ];
-  const servers = volumes.flatMap(({ shown, servers: some }) => some.map((server) => ({ shown, ...server })));
+  const servers = volumes.flatMap(({ shown, servers: group }) => group.map((server) => ({ shown, ...server })));
   const served = groupBy(
     servers.filter(({ host }) => isThisHost(host)),
     ({ protocol }) => protocol,
   );
-  const found = [...served].map(([protocol, some]): Dependent => {
-    const names = [...new Set(some.map(({ shown }) => shown))];
+  const found = [...served].map(([protocol, group]): Dependent => {
+    const names = [...new Set(group.map(({ shown }) => shown))];
     const remedy = protocol === "Ceph" ? "replace this Ceph monitor in the volumes" : undefined;
     return { relation: `serves ${listVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
   });
@@ -95,8 +95,8 @@ const glusterRemedy = "move its bricks (`heketi-cli node disable`, then `heketi-
 function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World, change: Change): Partial<Dependents> {
   if (!leavesAs(name, change, "node")) return {};
   const { certain, possible } = findVolumesOnHost(name, volumes, world, change);
-  const found = [...groupBy(certain, ({ onHost }) => onHost?.kind ?? "")].map(([kind, some]) => ({
-    relation: `has the only copy of ${listVolumes(kind, some.map(volumeName))}`,
+  const found = [...groupBy(certain, ({ onHost }) => onHost?.kind ?? "")].map(([kind, group]) => ({
+    relation: `has the only copy of ${listVolumes(kind, group.map(volumeName))}`,
     loss: dataLoss(name, "move the data to another host and delete the volume"),
   }));
   const text = `could not find out which host has the data of ${firstFew(possible.map(volumeName))}, since no running pod uses it: check that before you wipe a disk`;
@@ -132,7 +132,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
   const node = nodeNameOf(name, change);
   const pods = ifReachable(world.cluster)?.pods[name] ?? [];
   return pods
-    .filter((pod) => !hasPodEnded(pod) && isStorageServer(pod))
+    .filter((pod) => !hasPodTerminated(pod) && isStorageServer(pod))
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
       // Skip built-in labels, such as the Node's role, which a project's node selector adds.
@@ -152,9 +152,9 @@ function findStorageServers(name: string, world: World, change: Change): Depende
 const storageGroups = ["nfs", "glusterfs", "glusterfs_registry"];
 
 function findStorageGroups(name: string, { inventory }: World, change: Change): Dependent[] {
-  const all = undefinedIfRefused(() => ifReachable(inventory)?.texts.read());
-  const isIn = (group: string): boolean =>
-    all?.resolved.groups.has(group) === true &&
-    undefinedIfRefused(() => hostsInGroupOrder(all, group, [identityOf(name, change)]).length) === 1;
-  return storageGroups.filter(isIn).map((group) => ({ relation: `is in the inventory's group [${group}]` }));
+  const inventories = undefinedIfRefused(() => ifReachable(inventory)?.texts.read());
+  const isInGroup = (group: string): boolean =>
+    inventories?.resolved.groups.has(group) === true &&
+    undefinedIfRefused(() => hostsInGroupOrder(inventories, group, [identityOf(name, change)]).length) === 1;
+  return storageGroups.filter(isInGroup).map((group) => ({ relation: `is in the inventory's group [${group}]` }));
 }

@@ -4,7 +4,7 @@ import { type Dependents, joinDependents } from "../../engine/model/dependent.ts
 import type { Change, World } from "../../engine/model/world.ts";
 import { findStoredData } from "./data.ts";
 import { findEgressProjects } from "./egress.ts";
-import { findTiedWorkloads } from "./workloads.ts";
+import { findStrandedWorkloads } from "./workloads.ts";
 
 /**
  * Returns the masters, nodes and etcd hosts whose Node or whole machine leaves the cluster. A host that only leaves
@@ -26,7 +26,7 @@ const findBalancerClients = (name: string, _world: World, change: Change): Parti
 
 export const findDependents = (name: string, world: World, change: Change): Dependents =>
   joinDependents(
-    [findBalancerClients, findStoredData, findEgressProjects, findTiedWorkloads].map((find) =>
+    [findBalancerClients, findStoredData, findEgressProjects, findStrandedWorkloads].map((find) =>
       find(name, world, change),
     ),
   );

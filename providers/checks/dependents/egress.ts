@@ -5,7 +5,7 @@ import {
   type EgressProject,
   type HostEgress,
   type HostSubnet,
-  patchSubnetWords,
+  patchSubnetArgs,
 } from "../../cluster/api/egress.ts";
 import { ocCommand } from "../../cluster/commands.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
@@ -23,29 +23,30 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     const loss: Loss = { code: "egress-unanswered", risk, remedy: "make `oc get hostsubnets,netnamespaces` work" };
     return { unchecked: [{ text: `could not check the egress IPs of ${name} (${egress.unknown})`, loss }] };
   }
-  const own = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));
-  if (own === undefined) return {};
+  const ownSubnet = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));
+  if (ownSubnet === undefined) return {};
   const remaining = remainingSubnets(egress, world, change);
-  const projects = egress.projects.filter(({ egressIPs }) => egressIPs.some((ip) => own.egressIPs.includes(ip)));
-  const ipsOf = ({ egressIPs }: EgressProject): string[] => egressIPs.filter((ip) => own.egressIPs.includes(ip));
-  const list = (some: readonly EgressProject[]): string =>
-    firstFew(some.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
+  const projects = egress.projects.filter(({ egressIPs }) => egressIPs.some((ip) => ownSubnet.egressIPs.includes(ip)));
+  const ipsOf = ({ egressIPs }: EgressProject): string[] => egressIPs.filter((ip) => ownSubnet.egressIPs.includes(ip));
+  const describeIps = (items: readonly EgressProject[]): string =>
+    firstFew(items.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
   const lost = projects.filter((project) => !remaining.some((subnet) => takesOver(subnet, project)));
   const kept = projects.filter((project) => !lost.includes(project));
   const found: Dependent[] = [];
   if (lost.length > 0) {
     const leaving = nodesBeingRemoved(change);
     const sources = egress.subnets.filter((subnet) => leaving.has(subnet.name) && subnet.egressIPs.length > 0);
-    const target = chooseTargets(sources, remaining).get(own);
-    const { release, take } = moveCommands(own, [...new Set(lost.flatMap(ipsOf))], target);
+    const target = chooseTargets(sources, remaining).get(ownSubnet);
+    const { release, take } = moveCommands(ownSubnet, [...new Set(lost.flatMap(ipsOf))], target);
     const where = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
     found.push({
-      relation: `hosts the egress IP ${list(lost)}, without which that project's outgoing traffic is dropped`,
+      relation: `hosts the egress IP ${describeIps(lost)}, without which that project's outgoing traffic is dropped`,
       loss: { code: "egress-lost", risk, remedy: `move it to ${where} (\`${release}\`, then \`${take}\`)` },
       followUp: `once the Node of ${name} is deleted, give its egress IPs to ${where}: \`${take}\``,
     });
   }
-  if (kept.length > 0) found.push({ relation: `hosts the egress IP ${list(kept)}; a remaining node takes over` });
+  if (kept.length > 0)
+    found.push({ relation: `hosts the egress IP ${describeIps(kept)}; a remaining node takes over` });
   return { found };
 }
 
@@ -94,7 +95,7 @@ function moveCommands(
   ips: readonly string[],
   target: HostSubnet | undefined,
 ): { release: string; take: string } {
-  const patch = (node: string, fields: Partial<HostEgress>): string => ocCommand(patchSubnetWords(node, fields));
+  const patch = (node: string, fields: Partial<HostEgress>): string => ocCommand(patchSubnetArgs(node, fields));
   const { name = "OTHER-NODE", egressIPs = [], egressCIDRs = [] } = target ?? {};
   return from.egressCIDRs.length > 0
     ? {

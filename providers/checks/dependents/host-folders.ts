@@ -19,7 +19,7 @@ export const dataPathsOf = (pod: CapacityPod): string[] =>
   staysOnNode(pod) ? [] : [...new Set(pod.volumes.writablePaths.filter(mayHoldData).map(({ path }) => path))];
 
 /** A `local` volume may be a whole disk, with a path under /dev. */
-const isOnSomeHost = ({ onHost }: PersistentVolume): boolean =>
+const isHostLocal = ({ onHost }: PersistentVolume): boolean =>
   onHost !== undefined && (onHost.kind === "local" || mayHoldData(onHost));
 
 type LabelledNode = Pick<CapacityNode, "name" | "labels">;
@@ -28,8 +28,8 @@ type LabelledNode = Pick<CapacityNode, "name" | "labels">;
 function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {
   return (
     ifKnown(room)?.nodes ??
-    (ifReachable(cluster)?.nodes ?? []).map(({ name, called = name, marks }) => ({
-      name: called,
+    (ifReachable(cluster)?.nodes ?? []).map(({ name, called: nodeName = name, marks }) => ({
+      name: nodeName,
       labels: new Map((marks?.labels ?? []).map((label) => label.split("=") as [string, string])),
     }))
   );
@@ -51,14 +51,14 @@ export function findVolumesOnHost(
   world: World,
   change: Change,
 ): VolumesOnHost {
-  const called = nodeNameOf(name, change);
+  const nodeName = nodeNameOf(name, change);
   const nodes = labelledNodes(world);
   const leaving = nodesBeingRemoved(change);
   const remaining = nodes.filter((node) => !leaving.has(node.name));
   // If the Node is already deleted, assume that it had only the hostname label.
-  const own = nodes.find((node) => node.name === called) ?? {
-    name: called,
-    labels: new Map([["kubernetes.io/hostname", called]]),
+  const ownNode = nodes.find((node) => node.name === nodeName) ?? {
+    name: nodeName,
+    labels: new Map([["kubernetes.io/hostname", nodeName]]),
   };
   const usesByClaim = groupBy(
     (ifKnown(world.room)?.pods ?? [])
@@ -66,16 +66,16 @@ export function findVolumesOnHost(
       .flatMap(({ node, volumes: { claims } }) => claims.map((claim) => ({ node, ...claim }))),
     (use) => use.name,
   );
-  const nodeNames = new Set([called, ...nodes.map((node) => node.name)]);
+  const nodeNames = new Set([nodeName, ...nodes.map((node) => node.name)]);
   const locate = ({ claim, affinity, hints }: PersistentVolume): keyof VolumesOnHost | undefined => {
     const uses = usesByClaim.get(claim) ?? [];
-    if (uses.some(({ node, isWritable }) => node === called && isWritable)) return "certain";
+    if (uses.some(({ node, isWritable }) => node === nodeName && isWritable)) return "certain";
     const recorded = affinity.length > 0 ? [] : hints.filter((hint) => nodeNames.has(hint));
-    if (recorded.length > 0) return recorded.includes(called) ? "certain" : undefined;
-    if (!meetsNodeTerms(affinity, own)) return undefined;
+    if (recorded.length > 0) return recorded.includes(nodeName) ? "certain" : undefined;
+    if (!meetsNodeTerms(affinity, ownNode)) return undefined;
     if (!remaining.some((node) => meetsNodeTerms(affinity, node))) return "certain";
     return claim !== "" && uses.length === 0 ? "possible" : undefined;
   };
-  const located = groupBy(volumes.filter(isOnSomeHost), locate);
+  const located = groupBy(volumes.filter(isHostLocal), locate);
   return { certain: located.get("certain") ?? [], possible: located.get("possible") ?? [] };
 }

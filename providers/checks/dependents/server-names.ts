@@ -1,7 +1,7 @@
 /** Checks whether the server of a volume is a given host, by any of the host's names or addresses. */
 import type { ServerAddresses } from "../../cluster/api/storage.ts";
 import { loginsOf } from "../../engine/model/change-hosts.ts";
-import { isDistinctive } from "../../engine/model/host-names.ts";
+import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral, mayBeSameHost } from "../../formats/addresses.ts";
@@ -24,7 +24,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     fullName,
     ...addresses.filter((address) => !isShared(address)),
   ]
-    .filter(isDistinctive)
+    .filter(isIdentifyingName)
     .map(canonicalAddress);
 }
 

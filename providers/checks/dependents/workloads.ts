@@ -16,16 +16,16 @@ import { ifKnown } from "../../formats/facts.ts";
 const workloadOf = (pod: CapacityPod): string =>
   namespacedName({ namespace: pod.namespace, name: workloadNameOf(pod) });
 
-export function findTiedWorkloads(name: string, { room }: World, change: Change): Partial<Dependents> {
+export function findStrandedWorkloads(name: string, { room }: World, change: Change): Partial<Dependents> {
   const facts = ifKnown(room);
   if (facts === undefined) return {};
   const node = nodeNameOf(name, change);
-  const own = facts.pods.filter(
+  const tiedPods = facts.pods.filter(
     (pod) => pod.node === node && !pod.ending && (pod.pinned || isRouterOrRegistryPod(pod)),
   );
   return {
-    found: [...groupBy(own, workloadOf).values()].flatMap(([pod]) =>
-      pod.pinned ? [pinnedWorkload(pod)] : lastProvider(pod, facts, change),
+    found: [...groupBy(tiedPods, workloadOf).values()].flatMap(([pod]) =>
+      pod.pinned ? [pinnedWorkload(pod)] : findLastProvider(pod, facts, change),
     ),
   };
 }
@@ -40,22 +40,26 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
 }
 
 /** Returns nothing if another pod of this router or registry is ready, or can be scheduled, on a remaining host. */
-function lastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
+function findLastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
   const { moving, unplaced } = simulateRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);
   const isPeer = (other: CapacityPod): boolean =>
     other.namespace === pod.namespace && workloadOf(other) === workloadOf(pod);
   // A remaining pod that is not ready cannot replace a ready pod.
-  const stays = (other: CapacityPod): boolean =>
+  const isReplacement = (other: CapacityPod): boolean =>
     (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);
-  const stuck = unplaced.filter((other) => isPeer(other.pod));
-  if (facts.pods.some((other) => stays(other) && isPeer(other)) || moving.filter(isPeer).length > stuck.length)
+  const unplacedPeers = unplaced.filter((other) => isPeer(other.pod));
+  if (
+    facts.pods.some((other) => isReplacement(other) && isPeer(other)) ||
+    moving.filter(isPeer).length > unplacedPeers.length
+  )
     return [];
-  const why = stuck[0]?.why ?? (staysOnNode(pod) ? "no remaining host has a ready pod of it" : "it has no controller");
+  const reason =
+    unplacedPeers[0]?.why ?? (staysOnNode(pod) ? "no remaining host has a ready pod of it" : "it has no controller");
   const remedy = `give ${workloadOf(pod)} a remaining host`;
   return [
     {
-      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}, of which no pod would run any more: ${why}`,
+      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}, of which no pod would run any more: ${reason}`,
       loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
     },
   ];

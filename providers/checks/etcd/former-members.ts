@@ -7,11 +7,11 @@ import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";
-import { type UndeclaredHost, contradictions, sightingsInWords } from "../list-of-masters/undeclared/hosts.ts";
+import { type UndeclaredHost, findContradictions, describeSightings } from "../list-of-masters/undeclared/hosts.ts";
 import {
   firstAddressOf,
   isFormerMember,
-  isNamedMaster,
+  isListedAsMaster,
   undeclaredHosts,
 } from "../list-of-masters/undeclared/verdicts.ts";
 import { listsEtcdHost } from "./members.ts";
@@ -32,25 +32,25 @@ export const formerMembers = (world: World, change: Change): ClusterHosts =>
 export const formerMemberNotes = (world: World, change: Change): string[] =>
   findFormerMembers(world, change).map(({ name, seen }) => {
     const places = seen.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
-    return `${name} is no member of etcd, and is still named as one in ${sightingsInWords(places)}: \`pulumi up\` takes it out`;
+    return `${name} is no member of etcd, and is still named as one in ${describeSightings(places)}: \`pulumi up\` takes it out`;
   });
 
 function findFormerMembers(world: World, change: Change): FormerMember[] {
   if (stayingEtcd(world, change) === undefined) return [];
-  const accounted = { ...retiredMasters(change), ...addressesOf(leavingHosts(change)), ...hostsOfMembers(change) };
-  const found = undeclaredHosts(world, change, accounted).filter(
-    (seen) => isFormerMember(seen) && contradictions(seen).length === 0,
+  const knownHosts = { ...retiredMasters(change), ...addressesOf(leavingHosts(change)), ...hostsOfMembers(change) };
+  const found = undeclaredHosts(world, change, knownHosts).filter(
+    (seen) => isFormerMember(seen) && findContradictions(seen).length === 0,
   );
   if (found.length === 0 || !areAllMembersListed(world, change)) return [];
   return found.flatMap((seen) => {
-    const words = [seen.name, ...seen.addresses];
+    const aliases = [seen.name, ...seen.addresses];
     const [declared] = Object.entries(
       filterKeys(addressesOf(stayingHosts(change)), (name) =>
-        words.some((word) => isAddressOf(identityOf(name, change), word)),
+        aliases.some((word) => isAddressOf(identityOf(name, change), word)),
       ),
     );
     // The leftovers of an undeclared master involve more than etcd, so they are not handled here.
-    if (declared === undefined && isNamedMaster(seen)) return [];
+    if (declared === undefined && isListedAsMaster(seen)) return [];
     const [name, address] = declared ?? [seen.name, firstAddressOf(seen)];
     return isHostName(name) && isAddress(address) ? [{ name, address, seen }] : [];
   });

@@ -1,5 +1,5 @@
 /** Checks whether an etcd member can rejoin, and reports the members that are acknowledged as down. */
-import { objectionsOfHost, objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { hostJoinRefusals, memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { membersDown, rejoiningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
@@ -14,22 +14,22 @@ export const checkJoins: PreflightCheck = (world, change) => {
   if (rejoiningMasters(change).length === 0 || members === undefined) return {};
   const memberOf = (host: string) => matchingMembers(host, change, members)[0];
   const missing = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
-  const hosts = rejoiningMasters(change).flatMap((host) => [...objectionsOfHost(host, world, change)]);
+  const hosts = rejoiningMasters(change).flatMap((host) => [...hostJoinRefusals(host, world, change)]);
   // Other checks report problems with the remaining members.
-  const others = missing
+  const memberRefusals = missing
     .slice(0, 1)
-    .flatMap((host) => objectionsOfMembers(host, world, change))
+    .flatMap((host) => memberJoinRefusals(host, world, change))
     .filter(({ about }) => !staysAs(about, change, "etcd"));
   return {
-    refusals: [...hosts, ...others],
+    refusals: [...hosts, ...memberRefusals],
     passing: rejoiningMasters(change)
       .filter((host) => memberOf(host)?.started === true)
-      .flatMap((host) => refuseIllAgain(host, world)),
+      .flatMap((host) => refuseUnhealthyRejoin(host, world)),
   };
 };
 
 /** A member that has just joined may still be catching up. */
-function refuseIllAgain(host: string, { hosts }: World): Refusal[] {
+function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
   const facts = hosts[host];
   if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes(etcdPod.manifest)) return [];
   const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdSeen}): repair it, or take it out by \`etcd: false\` in its line`;
@@ -39,14 +39,16 @@ function refuseIllAgain(host: string, { hosts }: World): Refusal[] {
 export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
   const skipped = membersDown(change).map((name) => {
     const facts = hosts[name];
-    const why = isReachable(facts) ? (facts.etcd?.detail ?? facts.etcdSeen) : escapeControls(facts?.unreachable ?? "");
-    return `the etcd member of ${name} is down (${why}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
+    const reason = isReachable(facts)
+      ? (facts.etcd?.detail ?? facts.etcdSeen)
+      : escapeControls(facts?.unreachable ?? "");
+    return `the etcd member of ${name} is down (${reason}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
   });
-  const needless = change.settings.acknowledge
+  const unneeded = change.settings.acknowledge
     .filter(
       (risk) =>
         risk.startsWith(memberDownRisk("")) && !membersDown(change).some((name) => risk === memberDownRisk(name)),
     )
     .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
-  return { notes: [...skipped, ...needless] };
+  return { notes: [...skipped, ...unneeded] };
 };

@@ -13,7 +13,7 @@ import {
   type Operations,
   fieldOf,
   isUnfinished,
-  linesIn,
+  declaredHostsIn,
   forbidsStarts,
   operationsOn,
   removalsOn,
@@ -31,7 +31,7 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
-import { clusterPlans, isLeftInCluster } from "../../engine/model/planner.ts";
+import { clusterPlans, isStillReferenced } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
@@ -44,21 +44,21 @@ import { formerMembers } from "./former-members.ts";
 
 /** `masters` holds the operations already decided for the masters, and `retiring` the masters that may leave now. */
 export function decideMembers(
-  situation: DecisionInput,
+  input: DecisionInput,
   masters: Operations<"master">,
   retiring: ClusterHosts,
 ): Operations<"etcd"> {
-  const { ledger } = situation;
-  const { settings } = situation.change;
-  const returns = returningHosts(situation.change);
+  const { ledger } = input;
+  const { settings } = input.change;
+  const returns = returningHosts(input.change);
   const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
   const change = withHostNames(
-    withRetired(situation.change, { ...retiredMasters(situation.change), ...addressesOf(retiring) }),
-    { ...fieldOf(ledger, "names"), ...hostNamesOf(situation.change) },
+    withRetired(input.change, { ...retiredMasters(input.change), ...addressesOf(retiring) }),
+    { ...fieldOf(ledger, "names"), ...hostNamesOf(input.change) },
   );
   const rejoins = mapValues(
     filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
-    (address, name) => decideRejoin(name, address, { ...situation, change }),
+    (address, name) => decideRejoin(name, address, { ...input, change }),
   );
   // An operation on a whole master includes its etcd member.
   const isCovered = (name: string, { direction }: Operation): boolean => {
@@ -72,12 +72,12 @@ export function decideMembers(
     (name, operation) => !(name in rejoins) && !isCovered(name, operation),
   );
   const joins = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
-  const removals = decideMemberRemovals({ ...situation, change: withRejoining(change, joins) }, kept, retiring);
+  const removals = decideMemberRemovals({ ...input, change: withRejoining(change, joins) }, kept, retiring);
   const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
     if (name in retiredMasters(change)) return { ...operation, state: "superseded" };
-    return isUnfinished(operation) ? settleOperation(operation, situation) : operation;
+    return isUnfinished(operation) ? settleOperation(operation, input) : operation;
   });
-  return { ...earlier, ...returnsWithoutMember(situation, kept), ...removals, ...rejoins };
+  return { ...earlier, ...returnsWithoutMember(input, kept), ...removals, ...rejoins };
 }
 
 /** A master that returns with `etcd: false` is recorded as having had its member removed, so that it can rejoin later. */
@@ -96,28 +96,28 @@ const returnsWithoutMember = (
 
 /** Returns the member removals that are open in this run. `kept` holds the earlier operations that still apply. */
 function decideMemberRemovals(
-  situation: DecisionInput,
+  input: DecisionInput,
   kept: Operations<"etcd">,
   retiring: ClusterHosts,
 ): Operations<"etcd"> {
-  const { ledger, world, change, isFirstRun, newId } = situation;
+  const { ledger, world, change, isFirstRun, newId } = input;
   const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
   const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
-  const alone = (name: string, hosts: ClusterHosts): Change =>
+  const onlyLeaving = (name: string, hosts: ClusterHosts): Change =>
     withLeaving(
       change,
       mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
     );
   const known = fieldOf(ledger, "identity");
-  const asked = {
-    ...filterKeys(begun, (name) => isRemovalDue(name, world, alone(name, begun), known)),
+  const requested = {
+    ...filterKeys(begun, (name) => isRemovalDue(name, world, onlyLeaving(name, begun), known)),
     ...asMembers({
       ...unlistedEtcdHosts(world, change, ledger),
       ...deletedEtcdHosts(ledger, change.settings),
-      ...mastersGivingUpEtcd(world, change, earlier),
+      ...mastersLeavingEtcd(world, change, earlier),
     }),
   };
-  const wanted = filterKeys(asked, (name) => successorOf(name, alone(name, asked)) === undefined);
+  const wanted = filterKeys(requested, (name) => successorOf(name, onlyLeaving(name, requested)) === undefined);
   const manual =
     isFirstRun || rejoiningMasters(change).length > 0
       ? {}
@@ -135,14 +135,14 @@ function decideMemberRemovals(
   });
 }
 
-function decideRejoin(name: string, address: string, situation: DecisionInput): Operation<"etcd"> {
-  const { ledger, world, change, newId } = situation;
+function decideRejoin(name: string, address: string, input: DecisionInput): Operation<"etcd"> {
+  const { ledger, world, change, newId } = input;
   const last = ledger.hosts[name]?.operations?.etcd;
   const joining = withRejoining(change, [name]);
   /** Checks whether any plan still has a matching step. A plan that cannot be computed counts as having one. */
-  const isDue = (counts: (step: Step) => boolean): boolean =>
+  const isDue = (isRelevant: (step: Step) => boolean): boolean =>
     [...clusterPlans(change), change.planners.inventoryReturn].some(
-      (plan) => undefinedIfRefused(() => plan(world, joining))?.some(counts) ?? true,
+      (plan) => undefinedIfRefused(() => plan(world, joining))?.some(isRelevant) ?? true,
     );
   const rejoin: Operation<"etcd"> =
     last?.direction === "in"
@@ -151,20 +151,20 @@ function decideRejoin(name: string, address: string, situation: DecisionInput): 
   // An administrator may have disabled the haproxy server, unless an earlier run of this rejoin was interrupted.
   const isInterrupted = rejoin === last && !forbidsStarts(rejoin);
   if (forbidsStarts(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
-    const isOver = rejoin.followUp === true && !situation.hasSilentHosts;
+    const isFinished = rejoin.followUp === true && !input.hasSilentHosts;
     const isMemberUp = !isDue((step) => step.do === "join-member");
     if (!isMemberUp || !isDue((step) => step.do !== "put-back"))
-      return { ...rejoin, state: isOver ? "done" : "waiting" };
+      return { ...rejoin, state: isFinished ? "done" : "waiting" };
   }
   return isDue((step) => step.do !== "put-back" || isInterrupted)
     ? { ...rejoin, state: "open" }
-    : settleOperation(rejoin, situation);
+    : settleOperation(rejoin, input);
 }
 
 /** Finds etcd hosts that an older release stored only by member id, and takes their addresses from the peer URLs. */
 function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
-  const [masters, etcdHosts] = [linesIn(ledger, "master"), linesIn(ledger, "etcd")];
-  const [known, out] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
+  const [masters, etcdHosts] = [declaredHostsIn(ledger, "master"), declaredHostsIn(ledger, "etcd")];
+  const [known, removals] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   // Compare member ids, because a renamed host may also be stored under its old name.
   const listed = Object.keys({
@@ -172,7 +172,7 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
     ...etcdHosts,
     ...retiredMasters(change),
     ...returningHosts(change),
-    ...out,
+    ...removals,
   }).map((name) => known[name]?.member);
   const byMember = mapValues(known, ({ member }) => {
     if (listed.includes(member)) return undefined;
@@ -183,7 +183,7 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
 }
 
 /** Returns the masters with `etcd: false` that still have a member, run etcd, or have its manifest and no removal yet. */
-function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
+function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   return filterKeys(stayingAs(change, "master"), (name) => {
     if (!mastersWithoutEtcd(change.settings).includes(name)) return false;
@@ -199,5 +199,5 @@ function isRemovalDue(name: string, world: World, change: Change, known: Remembe
   const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isOwn = ({ id }: { readonly id: string }): boolean =>
     leavesAs(name, change, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
-  return members.every(isOwn) && isLeftInCluster(world, change);
+  return members.every(isOwn) && isStillReferenced(world, change);
 }

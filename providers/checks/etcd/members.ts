@@ -13,17 +13,17 @@ import { hostAndPort } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
-import { isEtcdApart } from "../../formats/roles.ts";
+import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
-import { membersReported } from "../list-of-masters/undeclared-masters.ts";
+import { retireInsteadAdvice, skipMemberAdvice } from "../broken-hosts.ts";
+import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
 
 /** Refuses if no remaining master runs etcd and no etcd host is declared. No other etcd check is possible then. */
 export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
   const facts = stayingMasters(change).map((name) => world.hosts[name]);
-  if (isEtcdApart(stayingHosts(change)) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
+  if (hasSeparateEtcd(stayingHosts(change)) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
   const leaving = leavingHostNames(change).filter(
     (name) => isReachable(world.hosts[name]) && canHaveEtcd(world.hosts[name]),
   );
@@ -50,9 +50,9 @@ const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
 export const listsEtcdHost = (facts: World["hosts"][string] | undefined, host: HostIdentity): boolean =>
   etcdUrlsOf(facts).some((url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
 
-export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
+export const describeReadiness = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 
-export function* refuseIllMember(
+export function* refuseUnhealthyMember(
   name: string,
   world: World,
   change: Change,
@@ -66,21 +66,21 @@ export function* refuseIllMember(
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const api =
     staysAs(name, change, "master") && !readiness.ready
-      ? `; its API is not ready either (${readinessInWords(facts)})`
+      ? `; its API is not ready either (${describeReadiness(facts)})`
       : "";
-  const needed = staysAs(name, change, "master")
+  const requirement = staysAs(name, change, "master")
     ? "every master that stays must run a healthy member"
     : "every host of etcd must run a healthy member";
-  const apart =
-    !isEtcdApart(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
+  const etcdHostsHint =
+    !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
       : "";
-  const without = files.etcdConf === undefined ? { text: "", risks: [] } : orWithoutMember(name, world, change);
+  const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : skipMemberAdvice(name, world, change);
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
       "member-ill",
-      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${needed}; repair it first${orRetireInstead(world, change, before)}${apart}${without.text}`,
-      { about: name, risks: without.risks },
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${requirement}; repair it first${retireInsteadAdvice(world, change, before)}${etcdHostsHint}${skipAdvice.text}`,
+      { about: name, risks: skipAdvice.risks },
     );
   if (files.etcdConf === undefined)
     yield new Refusal(
@@ -95,19 +95,19 @@ export const checkMembers: PreflightCheck = (world, change, before) => ({
 });
 
 function* refuseMembers(world: World, change: Change, before: HostAddresses | undefined): Generator<Refusal> {
-  const view = stayingEtcd(world, change);
-  if (view === undefined) {
-    yield* refuseSilentEtcd(world, change);
+  const source = stayingEtcd(world, change);
+  if (source === undefined) {
+    yield* refuseEtcdDown(world, change);
     return;
   }
   const hosts = hostsOfMembers(change);
-  const list = view.etcd.members;
+  const list = source.etcd.members;
   const known = new Map(
     Object.keys(hosts).flatMap((name) =>
       matchingMembers(name, change, list).map((member) => [member.id, name] as const),
     ),
   );
-  const reported = membersReported(world, change, before);
+  const reported = refusedMemberIds(world, change, before);
   const staying = Object.keys(stayingAs(change, "etcd"));
   for (const member of list)
     if (!known.has(member.id) && !reported.has(member.id))
@@ -127,7 +127,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
     if (matchingMembers(name, change, list).length === 0)
       yield new Refusal(
         "member-missing",
-        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${ifNoMemberIsMeant(name, world, change)}`,
+        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${noMemberAdvice(name, world, change)}`,
         { about: name },
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
@@ -135,14 +135,14 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
     if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? list).join() !== idsOf(list).join())
       yield new Refusal(
         "members-disagree",
-        `${name} sees other etcd members than ${view.host} does: wait until the cluster agrees, and run this again`,
+        `${name} sees other etcd members than ${source.host} does: wait until the cluster agrees, and run this again`,
         { about: name },
       );
   for (const name of Object.keys(hosts)) yield* catchRefusals(() => memberOfHost(name, change, list));
 }
 
 /** Returns a single refusal for all members that do not respond. Unreachable hosts are refused separately. */
-function refuseSilentEtcd(world: World, change: Change): Refusal[] {
+function refuseEtcdDown(world: World, change: Change): Refusal[] {
   const staying = Object.keys(stayingAs(change, "etcd"));
   if (staying.length === 0) {
     const text =
@@ -157,7 +157,7 @@ function refuseSilentEtcd(world: World, change: Change): Refusal[] {
   return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
 }
 
-function ifNoMemberIsMeant(name: string, { hosts }: World, change: Change): string {
+function noMemberAdvice(name: string, { hosts }: World, change: Change): string {
   const facts = hosts[name];
   if (isReachable(facts) && isApiDisabled(facts))
     return "as its API's manifest is in disabled/ like that of a retired master, delete its line";

@@ -10,51 +10,57 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
+import { observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { isEtcdApart } from "../../formats/roles.ts";
+import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { asRepaired } from "../broken-hosts.ts";
-import { membersOfferedAsGone, membersReported } from "../list-of-masters/undeclared-masters.ts";
+import { assumeRepaired } from "../broken-hosts.ts";
+import { hostGoneMemberIds, refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
-  const view = stayingEtcd(world, change);
-  if (view === undefined) return {};
-  const observed = undefinedIfRefused(() => observedMembers(world, change, view.etcd));
+  const source = stayingEtcd(world, change);
+  if (source === undefined) return {};
+  const observed = undefinedIfRefused(() => observedMembers(world, change, source.etcd));
   if (observed === undefined) return {};
-  const alarms = view.etcd.alarms.map(({ alarm, memberId }) => {
+  const alarms = source.etcd.alarms.map(({ alarm, memberId }) => {
     const text = `etcd has an alarm: ${alarm} on member ${memberId}: clear its cause first`;
     return new Refusal("etcd-alarm", text, { about: `${memberId} ${alarm}` });
   });
-  const ifGone = refuseCountIfGone(observed, membersOfferedAsGone(world, change, before), change);
+  const ifGoneRefusals = refuseCountAfterHostGone(observed, hostGoneMemberIds(world, change, before), change);
   if (noHostLeaves(change)) {
-    const notes = [toleranceInWords(quorumState(observed))];
-    return { refusals: [...alarms, ...ifGone], notes, routine: notes };
+    const notes = [describeTolerance(quorumState(observed))];
+    return { refusals: [...alarms, ...ifGoneRefusals], notes, routine: notes };
   }
-  const reported = membersReported(world, change, before);
+  const reported = refusedMemberIds(world, change, before);
   // Other checks report problems with remaining hosts and undeclared members.
   const isReported = ({ id, name, down }: ObservedMember): boolean =>
     staysAs(name, change, "etcd") || !(isLeaving(name, change) || reported.has(id) || down === true);
-  const now = quorumState(observed);
-  const decision = decideRemovals(removalQuestion(asRepaired(observed, isReported), change));
-  const stay = quorumState(observed.filter((member) => !isLeaving(member.name, change)));
+  const current = quorumState(observed);
+  const decision = decideRemovals(memberRemovalInput(assumeRepaired(observed, isReported), change));
+  const remaining = quorumState(observed.filter((member) => !isLeaving(member.name, change)));
   // An interrupted run may have removed the member already, but the risk must still be acknowledged.
-  const isJudged = decision.reasons.length > 0 || observed.some((member) => isLeaving(member.name, change));
+  const isCountChecked = decision.reasons.length > 0 || observed.some((member) => isLeaving(member.name, change));
   const left = [
-    ...(isJudged || !leavingMasters(change).some((name) => hadMember(world, change, name))
+    ...(isCountChecked || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
-      : refuseMemberCount(stay.members, change.settings.acknowledge)),
-    ...(stay.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
+      : refuseMemberCount(remaining.members, change.settings.acknowledge)),
+    ...(remaining.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
-  const isQuorumLost = now.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change));
-  const lostText = `losing quorum: ${now.healthy} of ${now.members} members healthy, quorum needs ${now.quorum}, so no member can be removed: repair the others first`;
+  const isQuorumLost = current.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change));
+  const lostText = `losing quorum: ${current.healthy} of ${current.members} members healthy, quorum needs ${current.quorum}, so no member can be removed: repair the others first`;
   const lost = isQuorumLost ? [new Refusal("quorum-lost", lostText)] : [];
-  const { removals } = decideRemovals(removalQuestion(observed, change));
-  const routine = [toleranceInWords(now, stay), ...removals.map(removalInWords)];
+  const { removals } = decideRemovals(memberRemovalInput(observed, change));
+  const routine = [describeTolerance(current, remaining), ...removals.map(describeMemberRemoval)];
   return {
-    refusals: [...lost, ...(decision.reasons.length > 0 ? [] : alarms), ...decision.reasons, ...left, ...ifGone],
+    refusals: [
+      ...lost,
+      ...(decision.reasons.length > 0 ? [] : alarms),
+      ...decision.reasons,
+      ...left,
+      ...ifGoneRefusals,
+    ],
     routine,
     notes: [
       ...routine,
@@ -64,7 +70,11 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
 };
 
 /** When `host-gone` is offered for undeclared masters, the same `acknowledge` line must list the member count risks. */
-function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly string[], change: Change): Refusal[] {
+function refuseCountAfterHostGone(
+  observed: readonly ObservedMember[],
+  gone: readonly string[],
+  change: Change,
+): Refusal[] {
   if (gone.length === 0) return [];
   const left = observed.filter(({ id, name }) => !gone.includes(id) && !isLeaving(name, change));
   return refuseMemberCount(left.length, change.settings.acknowledge).map(
@@ -76,21 +86,21 @@ function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly s
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return stayingMasters(change).some((other) => staysAs(other, change, "etcd"));
-  return !isEtcdApart(stayingHosts(change)) || facts.disabledPods.includes(etcdPod.manifest) || canHaveEtcd(facts);
+  return !hasSeparateEtcd(stayingHosts(change)) || facts.disabledPods.includes(etcdPod.manifest) || canHaveEtcd(facts);
 };
 
 /** Having too few masters is a risk even if etcd runs on dedicated hosts. */
 const refuseFewMasters = (change: Change): Refusal[] => {
   const masters = stayingMasters(change).length;
-  return masters < 3 ? refuseUnaccepted("below-three-masters", masters, change.settings.acknowledge) : [];
+  return masters < 3 ? requireAcknowledged("below-three-masters", masters, change.settings.acknowledge) : [];
 };
 
 const refuseMemberCount = (after: number, acknowledged: readonly string[]): Refusal[] => [
-  ...(after < 3 ? refuseUnaccepted("below-three-masters", after, acknowledged) : []),
-  ...(after % 2 === 0 ? refuseUnaccepted("even-members", after, acknowledged) : []),
+  ...(after < 3 ? requireAcknowledged("below-three-masters", after, acknowledged) : []),
+  ...(after % 2 === 0 ? requireAcknowledged("even-members", after, acknowledged) : []),
 ];
 
-const refuseUnaccepted = (
+const requireAcknowledged = (
   risk: "below-three-masters" | "even-members",
   left: number,
   acknowledged: readonly string[],
@@ -99,14 +109,14 @@ const refuseUnaccepted = (
     ? []
     : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
 
-function removalInWords({ name, id, before, after }: MemberRemoval): string {
-  const inWords = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
+function describeMemberRemoval({ name, id, before, after }: MemberRemoval): string {
+  const format = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
     `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
-  return `etcd loses ${name} (${id}): ${inWords(before)} → ${inWords(after)}`;
+  return `etcd loses ${name} (${id}): ${format(before)} → ${format(after)}`;
 }
 
 /** Example output: `etcd 4→3: tolerates 1 failure, as before (quorum 2)`. */
-export function toleranceInWords(before: QuorumState, after = before): string {
+export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
   const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
   const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;

@@ -38,11 +38,11 @@ const union = (lists: readonly (readonly string[])[]): string[] => [...new Set(l
 export function groupActions(actions: readonly FollowUpAction[]): FollowUpAction[] {
   const groups = groupBy(actions, ({ kind, title, commands }) => JSON.stringify([kind, title, commands]));
   return [...groups.values()]
-    .map((same) => ({
-      ...same[0],
-      retired: union(same.map(({ retired }) => retired)),
-      on: union(same.map(({ on }) => on)),
-      details: union(same.map(({ details }) => details)),
+    .map((group) => ({
+      ...group[0],
+      retired: union(group.map(({ retired }) => retired)),
+      on: union(group.map(({ on }) => on)),
+      details: union(group.map(({ details }) => details)),
     }))
     .toSorted((a, b) => actionKinds.indexOf(a.kind) - actionKinds.indexOf(b.kind));
 }

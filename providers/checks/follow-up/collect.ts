@@ -1,7 +1,7 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
-import { withRecordedEnds } from "../../engine/ledger/ends.ts";
+import { closeFinishedOperations } from "../../engine/ledger/ends.ts";
 import { type Ledger, type Removal, fieldOf } from "../../engine/ledger/ledger.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns } from "../../engine/model/change-edits.ts";
@@ -18,9 +18,9 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findStoredData } from "../dependents/data.ts";
-import { objectionToDestroying, retiredAs } from "../destroying-credentials.ts";
+import { findReasonNotToDestroy, retiredAs } from "../destroying-credentials.ts";
 import { collectCleanupFacts } from "../hosts-file/collect.ts";
-import { findClusterUse, findRunHold } from "../hosts-file/due.ts";
+import { findClusterUse, findCleanupBlocker } from "../hosts-file/due.ts";
 import { classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
@@ -34,12 +34,12 @@ export interface StoredRetirements {
   readonly reports: Readonly<Record<string, RetirementRecord>>;
 }
 
-const checkedAtOnce = 20;
+const maxConcurrentHosts = 20;
 
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const hostsPerSearch = 100;
 
-interface Check extends StoredRetirements {
+interface CheckContext extends StoredRetirements {
   readonly session: Session;
   readonly world: World;
   /** A change without any open operation. */
@@ -57,22 +57,27 @@ export async function collectFollowUp(
   const retiring = changeRetiring(names, stored.ledger, basis);
   // The configuration no longer has the SSH settings of retired hosts, so pass them to the session in the change.
   const wanted = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiring));
-  const { world: seen, change: atRest } = await session.look(wanted, undefined, ["allNodes"]);
-  const ledger = withRecordedEnds(stored.ledger, seen, atRest);
-  const change = withObservedNames(seen, retiring);
-  const world = { ...seen, ...(await collectStorage(session, seen, change, () => Promise.resolve({}))) };
+  const { world: observed, change: atRest } = await session.look(wanted, undefined, ["allNodes"]);
+  const ledger = closeFinishedOperations(stored.ledger, observed, atRest);
+  const change = withObservedNames(observed, retiring);
+  const world = { ...observed, ...(await collectStorage(session, observed, change, () => Promise.resolve({}))) };
   const check = { session, world, atRest, ledger, reports: stored.reports };
   const retirements = Object.entries(retiringOperations(ledger)).filter(([name]) => names.includes(name));
-  const hosts = await runConcurrently(retirements, checkedAtOnce, ([name, removal]) =>
+  const hosts = await runConcurrently(retirements, maxConcurrentHosts, ([name, removal]) =>
     checkFormerHost(name, removal, check, change),
   );
   const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
   const searches: ReferenceSearch[] = [];
-  for (const some of inChunks(searched, hostsPerSearch)) searches.push(await searchReferences(some, check));
-  return { hosts, searches, awaitingRestart: undefinedIfRefused(() => mastersAwaitingRestart(seen, atRest)) ?? [] };
+  for (const chunk of inChunks(searched, hostsPerSearch)) searches.push(await searchReferences(chunk, check));
+  return { hosts, searches, awaitingRestart: undefinedIfRefused(() => mastersAwaitingRestart(observed, atRest)) ?? [] };
 }
 
-async function checkFormerHost(name: string, removal: Removal, check: Check, change: Change): Promise<FormerHost> {
+async function checkFormerHost(
+  name: string,
+  removal: Removal,
+  check: CheckContext,
+  change: Change,
+): Promise<FormerHost> {
   const { world, atRest, ledger } = check;
   const inCluster = stateInCluster(name, { removal, machine: knownMachineIn(ledger.hosts[name]) }, world, change);
   const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, atRest, change) !== undefined;
@@ -81,27 +86,32 @@ async function checkFormerHost(name: string, removal: Removal, check: Check, cha
     name,
     as: retiredAs(name, change),
     removal,
-    state: inCluster ?? (await visit(name, removal, check, change)),
+    state: inCluster ?? (await probeFormerHost(name, removal, check, change)),
     keepsRole,
     data: data.map(({ relation }) => relation),
   };
 }
 
-async function visit(name: string, { address }: Removal, check: Check, change: Change): Promise<FormerHostState> {
+async function probeFormerHost(
+  name: string,
+  { address }: Removal,
+  check: CheckContext,
+  change: Change,
+): Promise<FormerHostState> {
   const { session, world, ledger, reports } = check;
   const { probes } = session.driver;
   const host = session.host(name, address);
-  const answer = await probes.machine(host);
-  if ("hasOtherHostKey" in answer) return { is: "replaced", why: "its host key has changed" };
-  if (!isReachable(answer)) {
+  const probed = await probes.machine(host);
+  if ("hasOtherHostKey" in probed) return { is: "replaced", why: "its host key has changed" };
+  if (!isReachable(probed)) {
     const last = ownValue(reports, name);
     const isExpected = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
     const wasClean = last !== undefined && last.seen === undefined && credentialsToHandle(last).length === 0;
-    return isExpected || wasClean ? { is: "off" } : { is: "unchecked", why: answer.unreachable };
+    return isExpected || wasClean ? { is: "off" } : { is: "unchecked", why: probed.unreachable };
   }
   const machine = knownMachineIn(ledger.hosts[name]);
-  if (machine !== undefined && answer.machineId !== machine)
-    return { is: "replaced", why: describeMachineChange(answer.machineId, machine) ?? "it has no machine id" };
+  if (machine !== undefined && probed.machineId !== machine)
+    return { is: "replaced", why: describeMachineChange(probed.machineId, machine) ?? "it has no machine id" };
   const as = retiredAs(name, change);
   const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, as));
   if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
@@ -109,21 +119,21 @@ async function visit(name: string, { address }: Removal, check: Check, change: C
     return { is: "checked", credentials };
   const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
   // If no machine id was ever stored for the host, only its SSH host key confirms its identity.
-  const known = { ...fieldOf(ledger, "identity"), [name]: { machine: answer.machineId } };
-  const objection = objectionToDestroying(name, { world: { ...world, hosts }, change, known, here: "" });
+  const known = { ...fieldOf(ledger, "identity"), [name]: { machine: probed.machineId } };
+  const objection = findReasonNotToDestroy(name, { world: { ...world, hosts }, change, known, here: "" });
   return { is: "checked", credentials, ...(objection !== undefined && { objection }) };
 }
 
-async function searchReferences(hosts: readonly FormerHost[], check: Check): Promise<ReferenceSearch> {
+async function searchReferences(hosts: readonly FormerHost[], check: CheckContext): Promise<ReferenceSearch> {
   const { session, atRest, ledger } = check;
   const names = hosts.map(({ name }) => name);
   const change = withObservedNames(check.world, changeRetiring(names, ledger, { ...atRest, removals: [] }));
   const notVisited = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
   const declared = addressesOf(stayingHosts(change));
   const base: World = { ...check.world, hosts: { ...notVisited, ...check.world.hosts } };
-  const runHold = findRunHold(check.world, atRest);
+  const runBlocker = findCleanupBlocker(check.world, atRest);
   const holds = Object.fromEntries(
-    hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : runHold]),
+    hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : runBlocker]),
   );
   const [leftovers, hostsCleanup] = await Promise.all([
     searchForLeftovers(session, base, change, declared),
@@ -131,11 +141,11 @@ async function searchReferences(hosts: readonly FormerHost[], check: Check): Pro
   ]);
   const world = { ...base, ...leftovers };
   // If an operation had to skip some hosts, the next `up` still removes the references on them.
-  const unended = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
+  const unfinished = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
   const findings = [
-    ...leftoverFindings(world, change).filter(({ leaving }) => !unended.has(leaving)),
-    ...(unended.size === 0 ? [] : leftoverFindings(world, { ...change, removals: atRest.removals })).filter(
-      ({ leaving }) => unended.has(leaving),
+    ...leftoverFindings(world, change).filter(({ leaving }) => !unfinished.has(leaving)),
+    ...(unfinished.size === 0 ? [] : leftoverFindings(world, { ...change, removals: atRest.removals })).filter(
+      ({ leaving }) => unfinished.has(leaving),
     ),
   ];
   return {

@@ -18,7 +18,7 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   }
   const details = data.map((relation) => `${name} ${relation}`);
   return [
-    ...(state.is === "unchecked" ? [checkAgain(name, state.why)] : []),
+    ...(state.is === "unchecked" ? [recheckAction(name, state.why)] : []),
     ...(data.length === 0 ? [] : [newAction("move-data", "Move the data to another host", { retired, details })]),
     ...(state.is === "checked" ? credentialActions(name, state.credentials, state.objection) : []),
     ...(state.is === "unchecked" ? [] : wipeActions(host)),
@@ -30,11 +30,11 @@ export const upCommand = ownCommand("pulumi", "up");
 export const finishRetirement = (name: string, details: readonly string[] = []): FollowUpAction =>
   newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand] });
 
-const checkAgain = (name: string, why: string): FollowUpAction =>
+const recheckAction = (name: string, reason: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {
     retired: [name],
     details: [
-      `The credentials on ${name} could not be checked: ${why}`,
+      `The credentials on ${name} could not be checked: ${reason}`,
       "If a host is off for good, wipe its disk and add `host-gone:<name>` to openshift-masters:acknowledge.",
     ],
   });
@@ -46,7 +46,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, obje
   const toReview = found.filter(({ handling }) => handling === "review");
   const where = { retired: [name], on: [name] };
   const kinds = [...groupBy(toDestroy, ({ of }) => of.what)].map(
-    ([what, some]) => `${what}: ${truncatedList(some.map(pathOf), 2)}`,
+    ([what, group]) => `${what}: ${truncatedList(group.map(pathOf), 2)}`,
   );
   const destroy =
     objection === undefined
@@ -70,7 +70,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, obje
     },
   );
   return [
-    ...(whole ? [] : [checkAgain(name, "the search was cut short")]),
+    ...(whole ? [] : [recheckAction(name, "the search was cut short")]),
     ...(toDestroy.length === 0 ? [] : [destroy]),
     ...(toReview.length === 0 ? [] : [review]),
   ];
@@ -86,14 +86,14 @@ function wipeActions({ name, as, removal, state, keepsRole, data }: FormerHost):
     return kept.length === 0 ? [] : [newAction("wipe-disk", title, { ...where, details, commands })];
   }
   const earlier = (removal.dependents ?? []).filter((line) => !data.some((relation) => line.endsWith(relation)));
-  const unseen = `If the disk of ${name} may be in other hands, rotate its credentials: docs/rotate.md`;
+  const rotateAdvice = `If the disk of ${name} may be in other hands, rotate its credentials: docs/rotate.md`;
   const details = [
     ...(kept.length === 0
       ? []
       : [`This also destroys the backups and etcd's data on ${name}, which hold every Secret.`]),
     ...earlier.map((line) => `Check first; at its retirement: ${line}`),
     ...(state.is === "off" && as === "master" ? ["Before you start a retired master, read docs/retired-host.md."] : []),
-    ...(state.is === "checked" ? [] : [unseen]),
+    ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];
   return [
     state.is === "replaced"

@@ -4,7 +4,7 @@ import { groupBy } from "../../formats/collections.ts";
 import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { escapeControls, truncatedList, sh } from "../../formats/text/quote.ts";
-import { isLeftToPeople } from "../leftovers/findings.ts";
+import { needsManualFix } from "../leftovers/findings.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost, ReferenceSearch } from "./facts.ts";
 import { finishRetirement, upCommand } from "./host-actions.ts";
@@ -36,7 +36,7 @@ const lineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
 
 function adviceAction(finding: Finding): FollowUpAction {
   const { leaving, on, what, lines, outcome } = finding;
-  if (!isLeftToPeople(outcome)) return finishRetirement(leaving, [`${what} on ${on} has not been edited yet`]);
+  if (!needsManualFix(outcome)) return finishRetirement(leaving, [`${what} on ${on} has not been edited yet`]);
   const where = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
   const place = lines.length === 0 ? what : `${what}, ${lineNumbers(finding)}`;
   const details = [outcome.left];
@@ -51,25 +51,25 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
   const { file, verdicts = [] } = search.hostsFiles[host] ?? {};
   const cleaned = new Set(context.hosts.flatMap(({ name, removal }) => (removal.hostsCleaned ? [name] : [])));
   const deletable = verdicts.filter(({ kept }) => kept === undefined);
-  return [...groupBy(deletable, ({ retired }) => cleaned.has(retired))].map(([wasCleaned, some]) => {
+  return [...groupBy(deletable, ({ retired }) => cleaned.has(retired))].map(([wasCleaned, group]) => {
     const path = file?.path ?? hostsFilePath;
-    const expressions = [...new Set(some.flatMap(({ entries }) => entries.map(sedDeletion)))];
-    const key = context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
+    const expressions = [...new Set(group.flatMap(({ entries }) => entries.map(sedDeletion)))];
+    const firstStep = context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
     return newAction("remove-references", `Delete the entries from ${hostsFilePath}`, {
-      retired: some.map(({ retired }) => retired),
+      retired: group.map(({ retired }) => retired),
       on: [host],
-      details: wasCleaned ? [] : [`Either ${key} \`${upCommand}\`, or paste this on each host.`],
+      details: wasCleaned ? [] : [`Either ${firstStep} \`${upCommand}\`, or paste this on each host.`],
       // If the master returns, its entries are restored from the copy with this suffix.
-      commands: [sh`sed -r ${`-i.before-${context.stamp}`} ${expressions.flatMap((each) => ["-e", each])} ${path}`],
+      commands: [sh`sed -r ${`-i.before-${context.stamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`],
     });
   });
 }
 
 function keptEntryActions(finding: Finding, { held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
   const where = { retired: [finding.leaving], on: [finding.on] };
-  const hold = held[finding.leaving];
-  if (hold !== undefined)
-    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${hold}`, where)];
+  const holdReason = held[finding.leaving];
+  if (holdReason !== undefined)
+    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${holdReason}`, where)];
   const { entries = [], kept } =
     hostsFiles[finding.on]?.verdicts.find(({ retired }) => retired === finding.leaving) ?? {};
   const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));

@@ -11,7 +11,7 @@ import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { findServedVolumes } from "../dependents/data.ts";
-import { findClusterUse, findRunHold, hostsDueForCleanup, withUncleanedLeaving } from "./due.ts";
+import { findClusterUse, findCleanupBlocker, hostsDueForCleanup, withCleanupHostsLeaving } from "./due.ts";
 import { entryOwners } from "./entry-owners.ts";
 import { namePatterns } from "./verdicts.ts";
 
@@ -27,15 +27,17 @@ export async function collectDueCleanup(
 ): Promise<Partial<World>> {
   const names = hostsDueForCleanup(world, change);
   if (names.length === 0) return {};
-  const all = withUncleanedLeaving(change);
-  const runHold = findRunHold(world, change);
-  const holds = Object.fromEntries(names.map((name) => [name, runHold ?? findClusterUse(name, world, change, all)]));
+  const withRetired = withCleanupHostsLeaving(change);
+  const runBlocker = findCleanupBlocker(world, change);
+  const holds = Object.fromEntries(
+    names.map((name) => [name, runBlocker ?? findClusterUse(name, world, change, withRetired)]),
+  );
   const collectVolumes = async (): Promise<Partial<World>> => {
-    const ofRun = await collect("storage");
-    return ofRun.storage === undefined ? collectStorage(session, world, all, collect) : ofRun;
+    const collected = await collect("storage");
+    return collected.storage === undefined ? collectStorage(session, world, withRetired, collect) : collected;
   };
   const storage = Object.values(holds).includes(undefined) ? await collectVolumes() : {};
-  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, all, holds) };
+  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, withRetired, holds) };
 }
 
 /**
@@ -62,8 +64,8 @@ export async function collectCleanupFacts(
       .filter((name) => listed.has(name))
       .map((name) => ({ name, words: namePatterns(name, change) }));
     const references: FileMention[] = [];
-    for (const some of inChunks(searched, namesPerSearch)) {
-      const found = await probes.hostLeftovers(host, some);
+    for (const chunk of inChunks(searched, namesPerSearch)) {
+      const found = await probes.hostLeftovers(host, chunk);
       if (!isReachable(found)) return found;
       if (found.cut !== "") return { unreachable: `the search of its files was incomplete (${found.cut})` };
       references.push(...usedReferences(found));

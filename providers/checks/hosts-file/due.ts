@@ -4,7 +4,7 @@ import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
-import { isDistinctive } from "../../engine/model/host-names.ts";
+import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
@@ -15,7 +15,7 @@ import { ifReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Marks the retired hosts that may still have entries as leaving, so that their names and addresses can be looked up. */
-export function withUncleanedLeaving(change: Change): Change {
+export function withCleanupHostsLeaving(change: Change): Change {
   const earlier = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
   const named = withHostNames(change, { ...mapValues(earlier, ({ names }) => names), ...hostNamesOf(change) });
   return withLeaving(named, { ...leavingHosts(change), ...mapValues(earlier, ({ host }) => host) });
@@ -23,14 +23,14 @@ export function withUncleanedLeaving(change: Change): Change {
 
 /** Returns the retired hosts that still need a cleanup. Entries are kept if the name or address is declared again. */
 export function hostsDueForCleanup(world: World, change: Change): string[] {
-  const [recorded, all] = [recordedLines(world, change), withUncleanedLeaving(change)];
+  const [recorded, all] = [recordedLines(world, change), withCleanupHostsLeaving(change)];
   return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
     recorded.has(hostsCleanedLine(id)) || successorOf(name, all) ? [] : [name],
   );
 }
 
 /** Returns why no entry may be deleted in this run. Until it restarts, an API still resolves the old etcd host names. */
-export function findRunHold(world: World, change: Change): string | undefined {
+export function findCleanupBlocker(world: World, change: Change): string | undefined {
   if (hasOperation(change, "return")) return "a master is returning";
   const awaiting = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
   return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
@@ -44,7 +44,7 @@ export function findClusterUse(name: string, world: World, change: Change, all: 
   const isUsed = ifReachable(world.cluster)?.nodes.some(
     (node) =>
       !leavesAs(node.name, change, "node") &&
-      [node.name, node.called ?? "", node.address ?? ""].filter(isDistinctive).some(isHost),
+      [node.name, node.called ?? "", node.address ?? ""].filter(isIdentifyingName).some(isHost),
   );
   return isUsed ? "a Node has its name or address" : undefined;
 }

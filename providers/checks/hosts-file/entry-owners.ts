@@ -12,18 +12,18 @@ import type { HostsEntry } from "../../formats/hosts-file.ts";
  */
 export function entryOwners({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
   const owners = new Map<string, Set<string>>();
-  const claim = (host: string, words: readonly (string | undefined)[]): void => {
-    const known = words.flatMap((word) => (word ? [canonicalAddress(word)] : []));
-    const short = known.flatMap((word) => (isIpLiteral(word) ? [] : word.split(".", 1)));
-    for (const word of [...known, ...short]) owners.set(word, (owners.get(word) ?? new Set()).add(host));
+  const addOwner = (host: string, aliases: readonly (string | undefined)[]): void => {
+    const known = aliases.flatMap((alias) => (alias ? [canonicalAddress(alias)] : []));
+    const short = known.flatMap((alias) => (isIpLiteral(alias) ? [] : alias.split(".", 1)));
+    for (const alias of [...known, ...short]) owners.set(alias, (owners.get(alias) ?? new Set()).add(host));
   };
   for (const name of Object.keys(change.hosts))
     if (addressInChange(name, change) !== undefined)
-      claim(name, [name, ...identityOf(name, change).addresses, loginsOf(change)[name]?.sshAddress]);
-  for (const name of Object.keys(change.settings.loadBalancers)) claim(name, [name]);
+      addOwner(name, [name, ...identityOf(name, change).addresses, loginsOf(change)[name]?.sshAddress]);
+  for (const name of Object.keys(change.settings.loadBalancers)) addOwner(name, [name]);
   for (const { name, called, address, addresses = [] } of ifReachable(cluster)?.nodes ?? [])
-    claim(name, [name, called, address, ...addresses]);
-  const ownersOf = (word: string): string[] => [...(owners.get(canonicalAddress(word)) ?? [])];
+    addOwner(name, [name, called, address, ...addresses]);
+  const ownersOf = (alias: string): string[] => [...(owners.get(canonicalAddress(alias)) ?? [])];
   return ({ address, names }) => {
     const [owner] = ownersOf(names[0] ?? "");
     const isKnown = names.every((name) => ownersOf(name).length > 0);

@@ -11,21 +11,26 @@ import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 type Reasons = readonly (readonly [name: string, reason: string])[];
 
 /** Returns one sentence for each reason, listing all the hosts that it applies to. */
-const byReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
-  [...groupBy(reasons, ([, reason]) => reason)].map(([reason, some]) =>
-    sentence(truncatedList(shortNames([...new Set(some.map(([name]) => name))]), 3), escapeControls(reason)),
+const sentencesByReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
+  [...groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) =>
+    sentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
   );
 
 function cleanupNotes(world: World, change: Change): string[] {
   const { held = {}, files = {} } = world.hostsCleanup ?? {};
-  const silent = Object.entries(files).flatMap(([host, facts]): Reasons => (isReachable(facts) ? [] : [[host, ""]]));
+  const unreachable = Object.entries(files).flatMap(([host, facts]): Reasons =>
+    isReachable(facts) ? [] : [[host, ""]],
+  );
   const kept = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
     verdicts.flatMap((verdict): Reasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
   );
   return [
-    ...byReason(Object.entries(held), (names, why) => `/etc/hosts keeps ${names} for now: ${why}`),
-    ...byReason(kept, (hosts, why) => `/etc/hosts on ${hosts} is not cleaned up: ${why}`),
-    ...byReason(silent, (hosts) => `/etc/hosts on ${hosts} could not be checked; the next run tries again`),
+    ...sentencesByReason(Object.entries(held), (names, reason) => `/etc/hosts keeps ${names} for now: ${reason}`),
+    ...sentencesByReason(kept, (hosts, reason) => `/etc/hosts on ${hosts} is not cleaned up: ${reason}`),
+    ...sentencesByReason(
+      unreachable,
+      (hosts) => `/etc/hosts on ${hosts} could not be checked; the next run tries again`,
+    ),
   ];
 }
 
@@ -36,6 +41,9 @@ export const checkHostsFiles: PreflightCheck = (world, change) => {
   const returning = Object.keys(returningHosts(change)).join(", ");
   return {
     notes: cleanupNotes(world, change),
-    left: byReason(unrestored, (hosts, why) => `put ${returning} back into /etc/hosts on ${hosts} manually: ${why}`),
+    left: sentencesByReason(
+      unrestored,
+      (hosts, reason) => `put ${returning} back into /etc/hosts on ${hosts} manually: ${reason}`,
+    ),
   };
 };

@@ -10,7 +10,7 @@ import { isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, type FileReplacement, isReachable } from "../../formats/facts.ts";
 import { type HostsEntry, parseHostsEntries, withRestoredEntries } from "../../formats/hosts-file.ts";
-import { withUncleanedLeaving } from "./due.ts";
+import { withCleanupHostsLeaving } from "./due.ts";
 import { entryOwners } from "./entry-owners.ts";
 
 /** The entries of one retired host in one file. */
@@ -48,7 +48,7 @@ export function namePatterns(name: string, change: Change): HostPatterns {
 export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
-  const all = withUncleanedLeaving(change);
+  const all = withCleanupHostsLeaving(change);
   const [ownerOf, isReady] = [entryOwners(world, all), new Set(ready)];
   const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
   const plans = hasReferences ? planRemovals(world, change) : [];
@@ -59,7 +59,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
       if (retired === undefined || !isReady.has(retired)) return [];
       const kept =
         facts.readOnly ??
-        findOwnUse({ host, retired }, facts, all) ??
+        findSshUse({ host, retired }, facts, all) ??
         findRemainingReference({ host, retired }, facts, plans, all);
       return [{ retired, entries, ...(kept !== undefined && { kept }) }];
     });
@@ -68,7 +68,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
 }
 
 /** `report` and a master's return connect to the retired host, so this machine or the bastion must resolve its name. */
-function findOwnUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
+function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
   const logIn = loginsOf(change)[retired] ?? uncleanedHosts(change)[retired]?.logIn;
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;

@@ -12,7 +12,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { bracketIpv6, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { bracketIpv6, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
 
 /** A remaining master, with the API names from its master-config.yaml. */
@@ -31,12 +31,12 @@ export function apiUrls(world: World, change: Change): (host: string) => ApiUrl 
   const shared = sharedUrl(masters, world, change);
   return (host) => {
     const url = shared ?? ownUrl(masters.find(({ name }) => name === host));
-    return url === undefined ? urlToLookUp(masters[0]) : { url, gap: "" };
+    return url === undefined ? placeholderUrl(masters[0]) : { url, gap: "" };
   };
 }
 
-const urlToLookUp = (master: ApiServer | undefined): ApiUrl => ({
-  url: `https://<name of the API>:${master?.facts.apiPort ?? usualApiPort}`,
+const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
+  url: `https://<name of the API>:${master?.facts.apiPort ?? defaultApiPort}`,
   gap: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
 });
 
@@ -47,11 +47,11 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
     ...masters.flatMap(({ settings: { oauthConfig } }) => [oauthConfig.masterURL, oauthConfig.masterPublicURL]),
     ...declaredUrls(world, change),
   ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
-  const isProved = (host: string) =>
-    masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => isShown(host, master));
-  const proved = candidates.filter((url) => isProved(hostIn(url)));
+  const isVerified = (host: string) =>
+    masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => servesCertFor(host, master));
+  const verified = candidates.filter((url) => isVerified(hostOfUrl(url)));
   const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
-  const best = proved.find((url) => !masterNames.has(canonicalAddress(hostIn(url)))) ?? proved[0];
+  const best = verified.find((url) => !masterNames.has(canonicalAddress(hostOfUrl(url)))) ?? verified[0];
   return best && urlWithPort(best);
 }
 
@@ -60,12 +60,12 @@ function ownUrl(master: ApiServer | undefined): string | undefined {
   if (master === undefined) return undefined;
   const { name, facts } = master;
   const hostname = [facts.identity.fullName, facts.identity.hostname, name].find(
-    (candidate) => candidate && isShown(candidate, master),
+    (candidate) => candidate && servesCertFor(candidate, master),
   );
   return hostname && `https://${bracketIpv6(hostname)}:${facts.apiPort}`;
 }
 
-const hostIn = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
+const hostOfUrl = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
 const urlWithPort = ({ protocol, hostname, port }: URL): string =>
   `${protocol}//${hostname}:${port === "" ? 443 : port}`;
 
@@ -81,7 +81,7 @@ const declaredUrls = ({ balancers }: World, { settings }: Change): string[] =>
     const facts = balancers[name];
     const api = `https://${apiThroughBalancer(entry, isReachable(facts) ? facts : undefined)}`;
     const port = URL.canParse(api) ? new URL(api).port : "";
-    return [api, `https://${bracketIpv6(name)}:${port === "" ? usualApiPort : port}`];
+    return [api, `https://${bracketIpv6(name)}:${port === "" ? defaultApiPort : port}`];
   });
 
 const namesOf = (name: string, change: Change): string[] =>
@@ -103,7 +103,7 @@ function isLeavingHost(host: string, { leftovers }: World, change: Change): bool
 }
 
 /** Checks that the master's API presents the cluster's own certificate for this name, and that it covers the name. */
-function isShown(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
+function servesCertFor(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
   if (servingInfo.certFile !== undefined && !apiCertificatePath.endsWith(`/${servingInfo.certFile}`)) return false;
   // Named certificates are usually signed by another CA, which the kubeconfigs do not trust.
   if (servingInfo.namedCertificates.some(({ names }) => names.some((name) => covers(name, host)))) return false;

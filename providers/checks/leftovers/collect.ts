@@ -1,6 +1,6 @@
 /** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
 import type { HostLeftovers, Leftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
-import { type FactSource, answeringMasters, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, reachableMasters, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
@@ -23,40 +23,37 @@ export async function searchForLeftovers(
   change: Change,
   staying: HostAddresses,
 ): Promise<Partial<World>> {
-  const looked = leavingPatterns(world, change);
-  if (looked.length === 0) return {};
+  const patterns = leavingPatterns(world, change);
+  if (patterns.length === 0) return {};
   // A leaving master that remains a load balancer keeps its own files, in case it returns.
   const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
-  const answers = probeHosts(session, world, searched, async (host, name) => {
+  const searches = probeHosts(session, world, searched, async (host, name) => {
     const facts = factsInAnyRole(world, name);
     if (facts === undefined) return { unreachable: "it was not looked at" };
-    return earlierSearch(facts, looked) ?? session.driver.probes.hostLeftovers(host, looked);
+    return cachedSearch(facts, patterns) ?? session.driver.probes.hostLeftovers(host, patterns);
   });
-  const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, looked)]);
+  const [hosts, cluster] = await Promise.all([searches, searchCluster(session, world, change, patterns)]);
   return { leftovers: { hosts, cluster } };
 }
 
 /** Reuses the result if the same search already ran when the node's facts were collected. */
-function earlierSearch(
-  { search }: Partial<SearchedNode>,
-  retiring: readonly SearchedHost[],
-): HostLeftovers | undefined {
+function cachedSearch({ search }: Partial<SearchedNode>, retiring: readonly SearchedHost[]): HostLeftovers | undefined {
   return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
 }
 
 /** Searches through a reachable remaining master, and tries a second master if the first result is incomplete. */
-async function askCluster(
+async function searchCluster(
   session: FactSource,
   world: World,
   change: Change,
   retiring: readonly SearchedHost[],
 ): Promise<Leftovers["cluster"]> {
   const { cluster } = world;
-  const silent = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
+  const failure = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // The cluster has just failed to respond, so each of the many queries would only wait for its own timeout.
-  if (silent !== undefined) return { unreachable: silent };
+  if (failure !== undefined) return { unreachable: failure };
   let last: Leftovers["cluster"] = { unreachable: "no master to ask" };
-  for (const [name, address] of answeringMasters(world, change).slice(0, 2)) {
+  for (const [name, address] of reachableMasters(world, change).slice(0, 2)) {
     last = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
     if (isReachable(last) && last.unknown.length === 0) return last;
   }

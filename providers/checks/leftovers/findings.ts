@@ -3,11 +3,11 @@
  * if its planned edit really removes the host from that line. A fixed list of files would promise too much.
  */
 import { deleteNodeCommand } from "../../cluster/commands.ts";
-import { type HostPatterns, linesNaming } from "../../cluster/host/patterns.ts";
+import { type HostPatterns, findMatchingLines } from "../../cluster/host/patterns.ts";
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
-import type { Asker, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
+import type { ApiClientKind, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
-import { objectAdvice, objectWords } from "../../cluster/leftovers/objects.ts";
+import { objectAdvice, objectArgs } from "../../cluster/leftovers/objects.ts";
 import { type AdviceFacts, adviceFor, isKubeconfig } from "../../cluster/leftovers/places.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
@@ -27,41 +27,42 @@ import { apiUrls } from "./api-url.ts";
 export function leftoverFindings(world: World, change: Change): Finding[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
-  const words = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
+  const patterns = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
   const plans = planRemovals(world, change);
   const cleanup = classifyHostsEntries(world, change);
   const api = apiUrls(world, change);
   const unit = nodeServiceOf(world);
   const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {
     if (!isReachable(facts)) return [];
-    const forAdvice = { api: api(on), unit };
-    const servers = kubeconfigFindings(on, facts, words, change, forAdvice);
+    const adviceFacts = { api: api(on), unit };
+    const servers = kubeconfigFindings(on, facts, patterns, change, adviceFacts);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
       // The host's own etcd.conf and manifest are kept, in case it returns.
       if (leaving === on) return [];
       const place = { leaving, on, what: path };
-      const word = words.get(leaving);
+      const pattern = patterns.get(leaving);
       const removal =
         path === hostsFilePath
           ? { type: "HostsFile", lines: deletableLines(cleanup[on], leaving) }
-          : word && plannedRemoval(plans, on, path, word.whole);
-      const gone = new Set(removal?.lines);
-      const led = new Set(
+          : pattern && plannedRemoval(plans, on, path, pattern.whole);
+      const removedLines = new Set(removal?.lines);
+      const serverLines = new Set(
         servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
       );
       const known = facts.kubeconfigs?.find((file) => file.path === path);
-      if (known && isThroughOwnBalancer(known.server, leaving, change)) for (const line of known.lines) led.add(line);
-      const fixed = lines.filter((line) => gone.has(line));
-      const left = lines.filter((line) => !gone.has(line) && !led.has(line));
+      if (known && isThroughOwnBalancer(known.server, leaving, change))
+        for (const line of known.lines) serverLines.add(line);
+      const fixed = lines.filter((line) => removedLines.has(line));
+      const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = known && { cluster: known.cluster, isCurrent: false };
-      const unless = keepsBalancer(leaving, change)
+      const caveat = keepsBalancer(leaving, change)
         ? "keep it if it refers to the load balancer on that host; otherwise "
         : "";
-      const advice = unless + adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
+      const advice = caveat + adviceFor({ path, leaving, ...adviceFacts, ...(kubeconfig && { kubeconfig }) });
       const harmless = known && ({ isHarmless: true } as const);
       // A kubeconfig that cannot be parsed may point to the leaving host.
-      const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
+      const asks = isKubeconfig(path) && known === undefined ? clientOf(path, on, change) : undefined;
       return [
         ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
         ...(left.length > 0
@@ -80,7 +81,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     ...inFiles.map(({ asks, ...finding }) =>
       asks && isLeaving(finding.leaving, masters) ? { ...finding, asks } : finding,
     ),
-    ...apiNameFindings(leftovers, masters, words),
+    ...apiNameFindings(leftovers, masters, patterns),
     ...inCluster,
     ...nodeFindings(world, masters, plans),
   ];
@@ -98,7 +99,7 @@ const isThroughOwnBalancer = (url: string, name: string, change: Change): boolea
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
 
 /** Returns the program that depends on this kubeconfig, or undefined if only people use it. */
-function askerOf(path: string, on: string, change: Change): Asker | undefined {
+function clientOf(path: string, on: string, change: Change): ApiClientKind | undefined {
   // This host only runs haproxy. Its kubelet was stopped when it was retired.
   if (keepsBalancer(on, change) && !staysAs(on, change, "node")) return undefined;
   if (path.startsWith(`${masterPaths.nodeFolder}/`)) return "kubelet";
@@ -111,22 +112,22 @@ function askerOf(path: string, on: string, change: Change): Asker | undefined {
 function kubeconfigFindings(
   on: string,
   { kubeconfigs = [] }: HostLeftovers,
-  words: ReadonlyMap<string, HostPatterns>,
+  patterns: ReadonlyMap<string, HostPatterns>,
   change: Change,
-  forAdvice: Pick<AdviceFacts, "api" | "unit">,
+  adviceFacts: Pick<AdviceFacts, "api" | "unit">,
 ): Finding[] {
   return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
-    [...words].flatMap(([leaving, { short }]): Finding[] => {
-      if (linesNaming(server, short).length === 0 || isThroughOwnBalancer(server, leaving, change)) return [];
-      const left = adviceFor({ path, leaving, ...forAdvice, kubeconfig: { cluster, isCurrent: true } });
-      const asks = askerOf(path, on, change);
+    [...patterns].flatMap(([leaving, { short }]): Finding[] => {
+      if (findMatchingLines(server, short).length === 0 || isThroughOwnBalancer(server, leaving, change)) return [];
+      const left = adviceFor({ path, leaving, ...adviceFacts, kubeconfig: { cluster, isCurrent: true } });
+      const asks = clientOf(path, on, change);
       return [{ leaving, on, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
     }),
   );
 }
 
 /** Finds the API's DNS names that resolve to a leaving host, as they do in a cluster without a load balancer. */
-function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMap<string, HostPatterns>): Finding[] {
+function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: ReadonlyMap<string, HostPatterns>): Finding[] {
   const leaving = leavingHostNames(change).map((name) => ({
     name,
     own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
@@ -135,11 +136,11 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
     (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
       leaving.flatMap((host): Finding[] => {
         const matching = addresses.filter((address) => host.own.has(canonicalAddress(address)));
-        const isItsOwn = linesNaming(name, words.get(host.name)?.short ?? "$^").length > 0;
-        if (matching.length === 0 || isItsOwn || host.own.has(canonicalAddress(name))) return [];
+        const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
+        if (matching.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
         const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
-        const asks = askerByName({ name, leaving: host.name }, on, facts, change);
+        const asks = clientUsingName({ name, leaving: host.name }, on, facts, change);
         if (asks === undefined) return [];
         const onlyLeaving = `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay`;
         if (others.length === 0) return [{ ...place, asks, outcome: { left: onlyLeaving } }];
@@ -151,20 +152,20 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
 }
 
 /** Returns the program that reaches the leaving host's API through this DNS name, if there is one. */
-function askerByName(
+function clientUsingName(
   { name, leaving }: { readonly name: string; readonly leaving: string },
   on: string,
   facts: HostLeftovers | Unreachable,
   change: Change,
-): Asker | undefined {
+): ApiClientKind | undefined {
   const { kubeconfigs } = isReachable(facts) ? facts : {};
   if (kubeconfigs === undefined) return "kubelet";
-  const askers = kubeconfigs.flatMap(({ path, server }) =>
+  const clients = kubeconfigs.flatMap(({ path, server }) =>
     new URL(server).hostname === name.toLowerCase() && !isThroughOwnBalancer(server, leaving, change)
-      ? (askerOf(path, on, change) ?? [])
+      ? (clientOf(path, on, change) ?? [])
       : [],
   );
-  return askers.includes("oc") ? "oc" : askers[0];
+  return clients.includes("oc") ? "oc" : clients[0];
 }
 
 const hasStep = (plans: RemovalSteps, type: string, is: (step: Step) => boolean): boolean =>
@@ -177,7 +178,7 @@ function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
       return hasStep(plans, "ServiceEndpoints", (step) => step.do === "await-endpoints")
         ? { fixedBy: "ServiceEndpoints" }
         : {
-            left: `\`oc get ${objectWords(mention).join(" ")}\`: the API there still runs, or its lease has not run out`,
+            left: `\`oc get ${objectArgs(mention).join(" ")}\`: the API there still runs, or its lease has not run out`,
           };
     if (key === "leader" || key === "holderIdentity")
       return hasStep(plans, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
@@ -206,4 +207,4 @@ function nodeFindings(world: World, change: Change, plans: RemovalSteps): Findin
     }));
 }
 
-export const isLeftToPeople = (outcome: FindingOutcome): outcome is { readonly left: string } => "left" in outcome;
+export const needsManualFix = (outcome: FindingOutcome): outcome is { readonly left: string } => "left" in outcome;

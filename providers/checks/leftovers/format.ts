@@ -18,32 +18,38 @@ export function unsearchedPlaces(world: World): string[] {
       : [`${name} (${facts.unreachable})`],
   );
   const cluster = isReachable(leftovers.cluster)
-    ? leftovers.cluster.unknown.map((why) => `the cluster: ${why}`)
+    ? leftovers.cluster.unknown.map((reason) => `the cluster: ${reason}`)
     : [`the cluster's objects (${leftovers.cluster.unreachable})`];
   const all = [...hosts, ...cluster];
   return all.length <= 12 ? all : [...all.slice(0, 12), `${all.length - 12} more`];
 }
 
-const mostNamed = 20;
+const maxSentences = 20;
 
 /** Merges the findings for a file that refers to several leaving hosts into one finding with all their lines. */
-const mergeByPlace = (some: readonly Finding[], say: (outcome: FindingOutcome) => string): Finding[] =>
-  [...groupBy(some, ({ on, what, outcome }) => `${on}\0${what}\0${say(outcome)}`).values()].map((same) => ({
-    ...same[0],
-    lines: [...new Set(same.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
+const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingOutcome) => string): Finding[] =>
+  [...groupBy(findings, ({ on, what, outcome }) => `${on}\0${what}\0${describe(outcome)}`).values()].map((group) => ({
+    ...group[0],
+    lines: [...new Set(group.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
   }));
 
 /** Returns one sentence for each place, such as `/etc/hosts:7 on master-0, master-1: delete the line …`. */
-export function findingsInWords(some: readonly Finding[], say: (outcome: FindingOutcome) => string): string[] {
+export function describeFindings(
+  findings: readonly Finding[],
+  describe: (outcome: FindingOutcome) => string,
+): string[] {
   const placeOf = ({ what, lines }: Finding): string =>
     lines.length === 0 ? what : `${what}:${truncatedList(lines.map(String), 5)}`;
-  const groups = groupBy(mergeByPlace(some, say), (finding) => `${placeOf(finding)}\0${say(finding.outcome)}`);
-  const sentences = [...groups.values()].map((same) => {
-    const [hosts, advice] = [same.map(({ on }) => on), say(same[0].outcome)];
+  const groups = groupBy(
+    mergeByPlace(findings, describe),
+    (finding) => `${placeOf(finding)}\0${describe(finding.outcome)}`,
+  );
+  const sentences = [...groups.values()].map((group) => {
+    const [hosts, advice] = [group.map(({ on }) => on), describe(group[0].outcome)];
     const where = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
-    return `${placeOf(same[0])}${where}${advice === "" ? "" : `: ${advice}`}`;
+    return `${placeOf(group[0])}${where}${advice === "" ? "" : `: ${advice}`}`;
   });
-  return sentences.length <= mostNamed
+  return sentences.length <= maxSentences
     ? sentences
-    : [...sentences.slice(0, mostNamed), `${sentences.length - mostNamed} more places`];
+    : [...sentences.slice(0, maxSentences), `${sentences.length - maxSentences} more places`];
 }

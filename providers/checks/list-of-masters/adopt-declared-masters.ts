@@ -16,30 +16,33 @@ import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
-import { isEtcdApart } from "../../formats/roles.ts";
+import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { brokenHosts } from "../broken-hosts.ts";
+import { findBrokenHosts } from "../broken-hosts.ts";
 
 /** Only new masters are checked here. The resources report later drift. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
   // If no API is ready, another check reports that.
-  const isSilent = stayingMasters(change).every((name) => brokenHosts(world, change).api.has(name));
-  const unasked = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
-  const clusterGone = (isSilent ? [] : unasked).map(
+  const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).api.has(name));
+  const failedQueries = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
+  const queryRefusals = (isEveryApiDown ? [] : failedQueries).map(
     (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
   );
-  const fresh = stayingMasters(change).filter((name) => before === undefined || !(name in before));
+  const newMasters = stayingMasters(change).filter((name) => before === undefined || !(name in before));
   const unlisted = stayingMasters(change).flatMap((name) => missingFromEtcdGroup(name, world, change));
-  if (fresh.length === 0) return { passing: clusterGone, left: unlisted };
+  if (newMasters.length === 0) return { passing: queryRefusals, left: unlisted };
   return {
-    refusals: fresh.flatMap((name) => [...refuseIncomplete(name, world, change)]),
-    passing: clusterGone,
+    refusals: newMasters.flatMap((name) => [...refuseIncomplete(name, world, change)]),
+    passing: queryRefusals,
     // A retirement corrects the counts, so they are reported only if no host leaves.
     notes: noHostLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
-    left: [...(before === undefined ? [] : fresh.flatMap((name) => missingFlannel(name, world, change))), ...unlisted],
+    left: [
+      ...(before === undefined ? [] : newMasters.flatMap((name) => missingFlannel(name, world, change))),
+      ...unlisted,
+    ],
   };
 };
 
@@ -98,15 +101,15 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   if (count !== undefined && count !== expected)
     yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
   if (urls !== undefined && urls !== members)
-    yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${isEtcdApart(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
+    yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${hasSeparateEtcd(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
 }
 
 /** Adds a note for each new or leaving master whose Node name differs from its declared name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
-    const isNews = !(name in before) || leavesAs(name, change, "master");
-    return node === name || !isNews ? [] : [`${name} is the Node ${escapeControls(node)}`];
+    const isWorthNoting = !(name in before) || leavesAs(name, change, "master");
+    return node === name || !isWorthNoting ? [] : [`${name} is the Node ${escapeControls(node)}`];
   });
   return { notes: pairs.length === 0 ? [] : [pairs.join(", ")] };
 };

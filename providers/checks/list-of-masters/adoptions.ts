@@ -15,21 +15,28 @@ import { mapValues } from "../../formats/collections.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Checks whether adopting the master needs a matching step. A plan that cannot be computed counts as needing one. */
-export function lacksCompletion(name: string, world: World, change: Change, counts: (step: Step) => boolean): boolean {
-  const alone = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
-  return clusterPlans(change).some((plan) => undefinedIfRefused(() => plan(world, alone))?.some(counts) ?? true);
+export function needsAdoptionStep(
+  name: string,
+  world: World,
+  change: Change,
+  isRelevant: (step: Step) => boolean,
+): boolean {
+  const onlyThisHost = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
+  return clusterPlans(change).some(
+    (plan) => undefinedIfRefused(() => plan(world, onlyThisHost))?.some(isRelevant) ?? true,
+  );
 }
 
 /** Skips the masters in `returns`, and the first run: adopting a whole cluster changes nothing and needs no operation. */
-export function decideAdoptions(situation: DecisionInput, returns: Operations<"master">): Operations<"master"> {
-  const { ledger, world, change, isFirstRun, newId } = situation;
+export function decideAdoptions(input: DecisionInput, returns: Operations<"master">): Operations<"master"> {
+  const { ledger, world, change, isFirstRun, newId } = input;
   return mapValues(change.settings.masters, ({ address }, name): Operation<"master"> | undefined => {
     if (isFirstRun || name in returns) return undefined;
     const { lines, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
-    const advance = (adoption: Operation<"master">, counts: (step: Step) => boolean): Operation<"master"> =>
-      lacksCompletion(name, world, change, counts)
+    const advance = (adoption: Operation<"master">, isRelevant: (step: Step) => boolean): Operation<"master"> =>
+      needsAdoptionStep(name, world, change, isRelevant)
         ? { ...adoption, state: "open" }
-        : settleOperation(adoption, situation);
+        : settleOperation(adoption, input);
     // Only edits count. A disabled server, or a restart that was already pending, may be an administrator's change.
     if (lines?.master === undefined)
       return advance(

@@ -4,7 +4,7 @@ import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
-import { retiredWhen } from "../../engine/model/returns.ts";
+import { formatRetirementDate } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -35,13 +35,13 @@ export function refuseDeclaredAgain(
     if (!isNewMaster(name, change, before)) return [];
     const hadMember = stored.hosts[name]?.identity?.member !== undefined;
     if (!hasLeftCluster(name, world, change, hadMember)) return refuseOtherMaster(name, removal, change, stored);
-    const why =
+    const reason =
       stayingHosts(change)[name]?.address === address
         ? ", and is a Node that is no master now: take"
         : ` at ${address}, and comes back only there: correct the address; or take`;
     return new Refusal(
       "declared-again",
-      `${name} was retired ${retiredWhen(left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
+      `${name} was retired ${formatRetirementDate(left)}${reason} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
       { about: name },
     );
   });
@@ -54,18 +54,19 @@ function refuseOtherMaster(
   change: Change,
   stored: Ledger,
 ): Refusal[] {
-  const [was, is] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
+  const [oldNode, newNode] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
   // The first releases did not store Node names.
-  if (inherited === true || is === was || is === name || stayingHosts(change)[name]?.address !== address) return [];
-  const other = escapeControls(is);
-  const text = `${name} was retired ${retiredWhen(left)}, and its address now belongs to another master, the Node ${other}. Take that line out, and declare that master under its own name: \`${other}: { address: ${address} }\``;
+  if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
+    return [];
+  const other = escapeControls(newNode);
+  const text = `${name} was retired ${formatRetirementDate(left)}, and its address now belongs to another master, the Node ${other}. Take that line out, and declare that master under its own name: \`${other}: { address: ${address} }\``;
   return [new Refusal("declared-again", text, { about: name })];
 }
 
 /** Goes by the etcd member if the host had one, because a deleted Node may register itself again. */
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
-  const view = stayingEtcd(world, change);
-  if (view === undefined || matchingMembers(name, change, view.etcd.members).length > 0) return false;
+  const source = stayingEtcd(world, change);
+  if (source === undefined || matchingMembers(name, change, source.etcd.members).length > 0) return false;
   const { cluster } = world;
   return hadMember || (isReachable(cluster) && !cluster.nodes.some((node) => node.name === name));
 }

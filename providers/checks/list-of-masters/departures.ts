@@ -16,7 +16,7 @@ import {
   type Removal,
   isReturn,
   isUnfinished,
-  linesIn,
+  declaredHostsIn,
   masterRoles,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
@@ -42,7 +42,7 @@ import { namesInInventory } from "../../formats/inventory/files.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type IdentityKind, identityOfRetiring } from "../host-identities.ts";
+import { type IdentityKind, retiringIdentity } from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";
@@ -66,27 +66,27 @@ type DepartureVerdict =
   | { readonly is: "refused"; readonly why: Refusal };
 
 /** In `survey`, a host with an unfinished retirement counts as leaving only if the cluster still lists it. */
-export function decideRetirements(situation: DecisionInput, survey: Change): Retirements {
-  const { ledger, world, isFirstRun } = situation;
+export function decideRetirements(input: DecisionInput, survey: Change): Retirements {
+  const { ledger, world, isFirstRun } = input;
   const { settings } = survey;
   const begun = begunRetirements(ledger, settings);
-  const found = isFirstRun ? halfRetiredHosts(world, situation.change) : {};
+  const found = isFirstRun ? halfRetiredHosts(world, input.change) : {};
   const unfinished = { ...begun, ...deletedMasters(ledger, settings) };
   const candidates = filterKeys(leavingHosts(survey), (name) => name in unfinished);
-  const retiring = withRetired(withLeaving(situation.change, candidates), {
-    ...retiredMasters(situation.change),
+  const retiring = withRetired(withLeaving(input.change, candidates), {
+    ...retiredMasters(input.change),
     ...addressesOf(candidates),
   });
-  const names = { ...hostNamesOf(survey), ...hostNamesOf(situation.change) };
+  const names = { ...hostNamesOf(survey), ...hostNamesOf(input.change) };
   const change = withLogIns(withHostNames(retiring, names), loginsOf(survey));
-  const verdicts = mapValues(candidates, (_host, name) => judgeDeparture(name, { ...situation, change }));
+  const verdicts = mapValues(candidates, (_host, name) => decideDeparture(name, { ...input, change }));
   const retirements = mapValues({ ...unfinished, ...found }, (address, name): Operation<"master"> | undefined => {
     const last = ledger.hosts[name]?.operations?.master;
     const earlier = last?.direction === "out" && name in begun ? last : undefined;
     const verdict = verdicts[name]?.is ?? (name in found ? "leaving" : undefined);
-    if (verdict === undefined) return earlier && { ...earlier, state: situation.hasSilentHosts ? "waiting" : "done" };
+    if (verdict === undefined) return earlier && { ...earlier, state: input.hasSilentHosts ? "waiting" : "done" };
     if (verdict === "over") return earlier && { ...earlier, state: "superseded" };
-    const retirement = newRetirement(name, address, { ...situation, change });
+    const retirement = newRetirement(name, address, { ...input, change });
     return { ...retirement, ...earlier, state: "open" };
   });
   return {
@@ -102,8 +102,8 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
   // An abandoned return may not have restored the labels and egress IPs yet.
-  const unrestored = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
-  const { marks } = unrestored ?? node ?? {};
+  const abandonedReturn = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
+  const { marks } = abandonedReturn ?? node ?? {};
   const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
   const hadMember =
     identity?.member !== undefined || (isReturn(last) && isUnfinished(last) && last.roles.includes("etcd"));
@@ -115,7 +115,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
     direction: "out",
     ...(isReachable(time) && /^\d{1,12}$/.test(String(time.identity.time)) && { left: String(time.identity.time) }),
     ...(marks && { marks }),
-    ...(unrestored?.egress && { egress: unrestored.egress }),
+    ...(abandonedReturn?.egress && { egress: abandonedReturn.egress }),
     ...(hadMember && { hadMember }),
     ...(isReturn(last) && isUnfinished(last) && last.lostMember !== undefined && { lostMember: last.lostMember }),
   };
@@ -131,70 +131,74 @@ export function refuseOldState(
   nodes: HostAddresses,
   { ledger, world }: DecisionInput,
 ): Refusal[] {
-  const before = linesIn(ledger, "master");
+  const before = declaredHostsIn(ledger, "master");
   const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
   const gone = Object.keys(deleted).filter((name) => name in named || name in over);
   const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === true;
   const masters = filterKeys(deleted, (name) => !gone.includes(name) && hasApi(name));
   return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
-    const whole = Object.keys(hosts);
-    if (gone.length === 0 || whole.length === 0) return [];
+    const working = Object.keys(hosts);
+    if (gone.length === 0 || working.length === 0) return [];
     const lines = truncatedList(
-      whole.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
+      working.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
       10,
     );
     return new Refusal(
       "state-old",
-      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(whole, 10)} ${whole.length === 1 ? "is" : "are"} to go, or ` +
+      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(working, 10)} ${working.length === 1 ? "is" : "are"} to go, or ` +
         `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
       { about: list },
     );
   });
 }
 
-function judgeDeparture(name: string, { ledger, world, change }: DecisionInput): DepartureVerdict {
+function decideDeparture(name: string, { ledger, world, change }: DecisionInput): DepartureVerdict {
   const address = leavingHosts(change)[name]?.address ?? name;
-  const known = identityOfRetiring(name, ledger, world);
-  const before = linesIn(ledger, "master");
-  const isNow = name in before;
+  const known = retiringIdentity(name, ledger, world);
+  const before = declaredHostsIn(ledger, "master");
+  const wasDeclared = name in before;
   const trace = clusterTraceOf(name, world, change);
   // A retirement stops the API before it removes the member and Node. An API that serves without them was restarted.
-  const works =
-    trace.members.length > 0 || (trace.serves && isNow) || (trace.node !== undefined && trace.node.master !== false);
+  const isActive =
+    trace.members.length > 0 ||
+    (trace.serves && wasDeclared) ||
+    (trace.node !== undefined && trace.node.master !== false);
   const other =
-    differenceFromLastUp(trace, known, world.hosts[name]) ?? (isNow ? undefined : memberAddedSince(trace, known));
-  const taker = successorOf(name, change) ?? declaredOnMachine(world, change, known.machine);
-  if (taker !== undefined) {
+    differenceFromLastUp(trace, known, world.hosts[name]) ?? (wasDeclared ? undefined : memberAddedSince(trace, known));
+  const successor = successorOf(name, change) ?? findMasterOnMachine(world, change, known.machine);
+  if (successor !== undefined) {
     // The list of masters itself is invalid, and another check refuses it.
-    if (taker.role === "masters" && isNow && taker.name in before) return { is: "leaving" };
-    const now = taker.name === name ? "it" : `${taker.by} now belongs to ${taker.name}, which`;
-    const why = `${name} has left, and ${now} is declared below openshift-masters:${taker.role}: nothing of that is touched`;
+    if (successor.role === "masters" && wasDeclared && successor.name in before) return { is: "leaving" };
+    const subject = successor.name === name ? "it" : `${successor.by} now belongs to ${successor.name}, which`;
+    const why = `${name} has left, and ${subject} is declared below openshift-masters:${successor.role}: nothing of that is touched`;
     // A changed identity shows that a new master has replaced the old one.
-    if (other !== undefined || !works || (taker.role === "masters" && !isNow)) return { is: "over", why };
+    if (other !== undefined || !isActive || (successor.role === "masters" && !wasDeclared)) return { is: "over", why };
     return {
       is: "refused",
-      why: taker.role === "masters" ? refuseRenamed(name, address, taker) : refuseMoved(name, taker),
+      why: successor.role === "masters" ? refuseRenamed(name, address, successor) : refuseMoved(name, successor),
     };
   }
   if (isTraceUnknown(world, change)) return { is: "leaving" };
-  if (other !== undefined && works) {
-    const why = `${name} (${address}) ${isNow ? "was a master of the last `pulumi up`" : "has left"}, and what works there now is another: ${other.text}`;
-    if (!isNow) return { is: "over", why };
+  if (other !== undefined && isActive) {
+    const why = `${name} (${address}) ${wasDeclared ? "was a master of the last `pulumi up`" : "has left"}, and what works there now is another: ${other.text}`;
+    if (!wasDeclared) return { is: "over", why };
     const remedy = replacementRemedy(name, change, other.risks);
     return { is: "refused", why: new Refusal("master-replaced", `${why}. ${remedy}`, { about: name }) };
   }
-  if (works) return { is: "leaving" };
-  const tenant = otherNodeThere(trace, world, address);
-  if (tenant !== undefined) {
+  if (isActive) return { is: "leaving" };
+  const otherNode = findNodeInPlace(trace, world, address);
+  if (otherNode !== undefined) {
     const left = isInMemberLists(name, world, change)
       ? "; files of hosts that stay still have it among the members of etcd: take it out there"
       : "";
-    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(tenant.name)}, which is no master: that is not touched${left}`;
+    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(otherNode.name)}, which is no master: that is not touched${left}`;
     return { is: "over", why };
   }
-  const at = footholdsOf(name, world, change);
+  const at = findMasterReferences(name, world, change);
   // After a master has left permanently, its name in a file may refer to a successor.
-  return isNow || at.length > 0 || isInMemberLists(name, world, change) ? { is: "named", at } : { is: "over", why: "" };
+  return wasDeclared || at.length > 0 || isInMemberLists(name, world, change)
+    ? { is: "named", at }
+    : { is: "over", why: "" };
 }
 
 /** Checks whether files on the remaining hosts still list the host as an etcd member. */
@@ -226,8 +230,8 @@ function differenceFromLastUp(
   host: MasterFacts | Unreachable | undefined,
 ): HostDifference | undefined {
   const isOwnMember = member !== undefined && members.includes(member);
-  const answering = isReachable(host) && !isOwnMember ? host.identity.machineId : "";
-  const other = describeMachineChange(node?.machine ?? answering, machine);
+  const reportedMachine = isReachable(host) && !isOwnMember ? host.identity.machineId : "";
+  const other = describeMachineChange(node?.machine ?? reportedMachine, machine);
   const ids = [
     ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
     ...(member !== undefined && members.length > 0 && !isOwnMember
@@ -236,7 +240,7 @@ function differenceFromLastUp(
   ];
   if (ids.length > 0) return { risks: ids.map(({ risk }) => risk), text: ids.map(({ text }) => text).join("; ") };
   if (isOwnMember || created === undefined || !node?.created || String(node.created) === created) return undefined;
-  const text = `its Node was created at ${timeInWords(node.created)}, and the one before at ${timeInWords(Number(created))}`;
+  const text = `its Node was created at ${formatTime(node.created)}, and the one before at ${formatTime(Number(created))}`;
   return { risks: [], text };
 }
 
@@ -246,10 +250,10 @@ const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): Host
     ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
     : undefined;
 
-const timeInWords = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
+const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
 
 /** Finds a declared master that runs on this machine under another name and address. */
-function declaredOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
+function findMasterOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
   const name = stayingMasters(change).find((master) => {
     const facts = world.hosts[master];
     return machine !== undefined && isReachable(facts) && facts.identity.machineId === machine;
@@ -259,47 +263,47 @@ function declaredOnMachine(world: World, change: Change, machine: string | undef
 
 export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
   leavingHostNames(change).flatMap((name) => {
-    const taker = successorOf(name, change);
-    if (taker === undefined) return [];
+    const successor = successorOf(name, change);
+    if (successor === undefined) return [];
     return new Refusal(
       "taken-from-declared",
-      `${name} leaves, and ${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}: one of the two lines is wrong; correct it`,
+      `${name} leaves, and ${successor.by} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}: one of the two lines is wrong; correct it`,
       { about: name },
     );
   });
 
-const refuseRenamed = (name: string, address: string, taker: Successor): Refusal =>
+const refuseRenamed = (name: string, address: string, successor: Successor): Refusal =>
   new Refusal(
     "master-renamed",
-    `${taker.name} is ${name} under a new name: ${taker.by} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${taker.name}`,
+    `${successor.name} is ${name} under a new name: ${successor.by} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${successor.name}`,
     { about: name },
   );
 
-const refuseMoved = (name: string, taker: Successor): Refusal =>
+const refuseMoved = (name: string, successor: Successor): Refusal =>
   new Refusal(
     "master-moved",
-    `${name} is declared below openshift-masters:${taker.role} now${taker.name === name ? "" : `, as ${taker.name},`} and still works as a master. A line that moves does not change what a host is: put it back below ` +
+    `${name} is declared below openshift-masters:${successor.role} now${successor.name === name ? "" : `, as ${successor.name},`} and still works as a master. A line that moves does not change what a host is: put it back below ` +
       `openshift-masters:masters. To give the host another role, delete its line, run \`pulumi up\`, set it up for that role with openshift-ansible, and declare it then` +
-      (taker.role === "loadBalancers"
+      (successor.role === "loadBalancers"
         ? ". If haproxy runs on it already, run `pulumi up` with both lines, and then delete the master's line"
         : ""),
     { about: name },
   );
 
 /** Finds a Node that is not a master and now has the retired master's name or address. */
-const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
+const findNodeInPlace = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
   node ??
   (isReachable(cluster)
     ? cluster.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address))
     : undefined);
 
-function footholdsOf(name: string, world: World, change: Change): RemainingReference[] {
+function findMasterReferences(name: string, world: World, change: Change): RemainingReference[] {
   const identity = identityOf(name, change);
-  const words = new Set([name, ...identity.addresses].map(canonicalAddress));
+  const aliases = new Set([name, ...identity.addresses].map(canonicalAddress));
   const isServer = undeclaredSightings(world, change, stayingAs(change, "master")).some(
     (sighting) =>
       sighting.place === "server" &&
-      [sighting.name, sighting.address].some((word) => word !== undefined && words.has(word)),
+      [sighting.name, sighting.address].some((word) => word !== undefined && aliases.has(word)),
   );
   const isGroup = undefinedIfRefused(() => {
     if (!isReachable(world.inventory)) return false;

@@ -6,16 +6,16 @@ import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
-import { pendingArchive, losingMember, lostMemberOf } from "../../engine/model/returns.ts";
+import { pendingArchive, lostMemberRemoval, lostMemberOf } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { brokenHosts } from "../broken-hosts.ts";
-import { changedRiskOf } from "../host-identities.ts";
+import { findBrokenHosts } from "../broken-hosts.ts";
+import { identityRiskOf } from "../host-identities.ts";
 
-export const scaleUpInstead =
+export const scaleUpAdvice =
   "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)";
 
 /** An empty machine gets the cluster's keys only after the user has acknowledged its machine id. */
@@ -27,7 +27,7 @@ function refuseUnconfirmed(name: string, address: string, { identity: { machineI
       `${empty}, and has no id in /etc/machine-id: \`systemd-machine-id-setup\` there`,
       { about: name },
     );
-  const risk = `${changedRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
+  const risk = `${identityRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
   const text = `${empty}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/replace.md)`;
   return new Refusal("machine-empty", text, { about: name, risks: [risk] });
 }
@@ -45,22 +45,22 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
   const returning = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
     const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.forReturn?.archives?.[name]];
     if (facts === undefined || archive === undefined) return [];
-    const refusal = (code: "return-no-archive" | "return-occupied", why: string): Refusal =>
-      new Refusal(code, `${name} cannot come back on the machine at ${address}: ${why}`, { about: name });
+    const refusal = (code: "return-no-archive" | "return-occupied", reason: string): Refusal =>
+      new Refusal(code, `${name} cannot come back on the machine at ${address}: ${reason}`, { about: name });
     if (facts.nodeService?.active === true)
       return refusal(
         "return-occupied",
         `${facts.nodeService.unit} runs there; if it is no node of any cluster, \`systemctl disable --now\` it`,
       );
     if ("unknown" in archive)
-      return refusal("return-no-archive", `${escapeControls(archive.unknown)}; mend that, or ${scaleUpInstead}`);
+      return refusal("return-no-archive", `${escapeControls(archive.unknown)}; mend that, or ${scaleUpAdvice}`);
     return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmed(name, address, facts);
   });
   return [...staying, ...returning];
 }
 
 /** With a different host name, the kubelet would register the wrong Node after the etcd member has already joined. */
-function refuseOtherName(name: string, world: World, change: Change): Refusal[] {
+function refuseWrongHostName(name: string, world: World, change: Change): Refusal[] {
   const identity = ifReachable(world.hosts[name])?.identity;
   if (identity === undefined || identity.hostname === "") return [];
   if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
@@ -70,38 +70,39 @@ function refuseOtherName(name: string, world: World, change: Change): Refusal[] 
 }
 
 /** Checks the new machine's packages and images, that the old machine is off, and that the old member can be removed. */
-export function judgeNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
+export function checkNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
   // Other checks report problems with the remaining members.
-  const isJudged = lostMemberOf(name, world, change) !== undefined && brokenHosts(world, change).etcd.size === 0;
-  const member = { refusals: isJudged ? etcdRefusals(world, losingMember(name, change)) : [] };
+  const checksMember =
+    lostMemberOf(name, world, change) !== undefined && findBrokenHosts(world, change).etcd.size === 0;
+  const member = { refusals: checksMember ? etcdRefusals(world, lostMemberRemoval(name, change)) : [] };
   const archive = pendingArchive(name, world);
   if (archive === undefined) return member;
   const { packages, images, withoutDigest = [], otherPackages } = archive.lacks;
-  const lacking = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
+  const refuseMissing = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
     const text = `the new ${name} lacks ${what}, and nothing is installed by this program; run there: ${commands.map((command) => `\`${escapeControls(command)}\``).join(", ")}${remark}`;
     return commands.length === 0 ? [] : [new Refusal("return-not-installed", text, { about: `${name} ${what}` })];
   };
-  const byTag =
+  const tagWarning =
     withoutDigest.length === 0
       ? ""
       : `. No other master knows a digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may have moved: prefer a copy of another master's image`;
-  const alive = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
-  const holdsAuthority = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
+  const stillAliveText = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
+  const holdsCa = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
   return mergeCheckResults([
     member,
     {
       refusals: [
-        ...refuseOtherName(name, world, change),
-        ...lacking("packages of the old one", packages === undefined ? [] : [packages]),
-        ...lacking("images that a master needs", images, byTag),
+        ...refuseWrongHostName(name, world, change),
+        ...refuseMissing("packages of the old one", packages === undefined ? [] : [packages]),
+        ...refuseMissing("images that a master needs", images, tagWarning),
       ],
       passing:
         clusterTraceOf(name, world, change).node?.ready === true
-          ? [new Refusal("return-still-alive", alive, { about: name })]
+          ? [new Refusal("return-still-alive", stillAliveText, { about: name })]
           : [],
       notes: [
-        `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsAuthority ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,
-        ...archive.passedOver.map((why) => `a newer archive of ${name} is passed over: ${escapeControls(why)}`),
+        `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsCa ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,
+        ...archive.passedOver.map((reason) => `a newer archive of ${name} is passed over: ${escapeControls(reason)}`),
         ...(archive.notes ?? []).map((note) => escapeControls(note)),
         ...(otherPackages.length === 0
           ? []

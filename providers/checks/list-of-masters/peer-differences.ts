@@ -11,9 +11,9 @@ import { ifKnown } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
-import { scaleUpInstead } from "./new-machines.ts";
+import { scaleUpAdvice } from "./new-machines.ts";
 
-export function judgeAgainstPeers(
+export function checkAgainstPeers(
   name: string,
   facts: MasterFacts,
   world: World,
@@ -41,7 +41,7 @@ export function judgeAgainstPeers(
   return {
     refusals: refused.map((difference) => {
       const fix = isArchived
-        ? `Its newest archive is older than that change: ${scaleUpInstead}`
+        ? `Its newest archive is older than that change: ${scaleUpAdvice}`
         : `To fix it, ${formatDifferenceFix(difference)}`;
       const text = `${name} cannot come back: ${formatDifference(difference, "it")}. ${fix}`;
       return new Refusal("return-unlike-peers", text, { about: `${name} ${difference.item}` });

@@ -1,6 +1,6 @@
 /** Checks whether a retired master can return. */
-import { refuseEndingCertificates } from "../../actions/etcd/health.ts";
-import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { refuseExpiringCerts } from "../../actions/etcd/health.ts";
+import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
@@ -11,9 +11,9 @@ import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import {
   pendingArchive,
-  asJoining,
+  asRejoining,
   ownMasterConfig,
-  retiredWhen,
+  formatRetirementDate,
   withoutLostMember,
 } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -23,21 +23,21 @@ import { hasRole } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
-import { judgeAgainstPeers } from "./peer-differences.ts";
+import { checkNewMachine, scaleUpAdvice } from "./new-machines.ts";
+import { checkAgainstPeers } from "./peer-differences.ts";
 
 /** Refuses a returning host that is unreachable or is a different machine. Any other refusal would be a side effect. */
-export function refuseOtherReturn(world: World, change: Change): Refusal[] {
+export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
   return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
-    const who = `${name} ${anew ? "is being put on a new machine" : `was retired ${retiredWhen(left)} and is to come back`}`;
+    const subject = `${name} ${anew ? "is being put on a new machine" : `was retired ${formatRetirementDate(left)} and is to come back`}`;
     if (!isReachable(facts)) {
-      const text = `${who}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
+      const text = `${subject}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
       return new Refusal("return-unreachable", text, { about: name });
     }
     if (world.forReturn?.archives?.[name] !== undefined) return [];
     const other = describeMachineChange(facts.identity.machineId, machine || undefined);
-    const text = `${who}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpInstead}`;
+    const text = `${subject}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpAdvice}`;
     return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
   });
 }
@@ -50,10 +50,12 @@ export const checkReturns: PreflightCheck = (world, change) => {
     if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
     const host = { name, facts, peer, like, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
     // Other checks report problems with the remaining members.
-    const rest = withoutLostMember(name, world, change);
+    const adjustedWorld = withoutLostMember(name, world, change);
     const members =
-      host.hasEtcd && hasMember(name, rest, change) === false ? objectionsOfMembers(name, rest, change) : [];
-    const judgement = {
+      host.hasEtcd && hasMember(name, adjustedWorld, change) === false
+        ? memberJoinRefusals(name, adjustedWorld, change)
+        : [];
+    const result = {
       refusals: [
         ...refuseHost(host, world, change),
         ...members.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
@@ -61,7 +63,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
       passing: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
-    return [judgement, judgeAgainstPeers(name, facts, world, change), judgeNewMachine(name, world, change)];
+    return [result, checkAgainstPeers(name, facts, world, change), checkNewMachine(name, world, change)];
   });
   return mergeCheckResults([...hosts, { refusals: catchRefusals(() => change.planners.masterReturn(world, change)) }]);
 };
@@ -77,44 +79,44 @@ interface ComparedHost {
 
 function* refuseHost(host: ComparedHost, world: World, change: Change): Generator<Refusal> {
   const { name, facts, hasEtcd, peer, like } = host;
-  const refusal = (code: RefusalCode, why: string): Refusal =>
-    new Refusal(code, `${name} cannot come back: ${why}`, { about: `${name} ${why}` });
+  const refusal = (code: RefusalCode, reason: string): Refusal =>
+    new Refusal(code, `${name} cannot come back: ${reason}`, { about: `${name} ${reason}` });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
   const manifests = [apiPod.manifest, controllersPod.manifest, ...(needsEtcd ? [etcdPod.manifest] : [])];
-  const lacking = [
+  const missing = [
     ...manifests
       .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
       .map((manifest) => `${masterPaths.disabled}/${manifest}`),
     ...(needsEtcd && facts.files.etcdConf === undefined ? [masterPaths.etcdConf] : []),
     ...(facts.nodeService === undefined ? ["its node service"] : []),
   ];
-  if (lacking.length > 0)
+  if (missing.length > 0)
     yield refusal(
       "return-incomplete",
-      `it lacks ${lacking.join(", ")}; put that back from its backup, or ${scaleUpInstead}`,
+      `it lacks ${missing.join(", ")}; put that back from its backup, or ${scaleUpAdvice}`,
     );
-  for (const why of facts.unreadable) yield refusal("file-unreadable", why);
+  for (const reason of facts.unreadable) yield refusal("file-unreadable", reason);
   const credentials = world.forReturn?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
-    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpInstead}`);
+    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpAdvice}`);
   if (returningHosts(change)[name]?.wasOut !== true) return;
   const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
-  const authorities = [
+  const caFiles = [
     [masterPaths.masterCa, like.trust.openshift, facts.trust.openshift],
     [masterPaths.etcdCa, hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
   ] as const;
-  for (const [path, theirs, own] of authorities)
+  for (const [path, onPeer, own] of caFiles)
     // The first hash is of the whole file, and the others are of its individual certificates.
-    if (!theirs.slice(theirs.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
-      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpInstead}`);
-  for (const { message } of refuseEndingCertificates(name, facts, hasEtcd, true))
-    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUpInstead}`);
+    if (!onPeer.slice(onPeer.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
+      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpAdvice}`);
+  for (const { message } of refuseExpiringCerts(name, facts, hasEtcd, true))
+    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUpAdvice}`);
   for (const [image, other] of differingImages(facts, like))
     yield refusal(
       "return-outdated",
       pendingArchive(name, world) === undefined
-        ? `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUpInstead}`
-        : `its archive has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; ${scaleUpInstead}`,
+        ? `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUpAdvice}`
+        : `its archive has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; ${scaleUpAdvice}`,
     );
 }
 
@@ -138,17 +140,17 @@ function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
 
 /** Returns pairs of images for which the other master has a different version, for example after an upgrade. */
 function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
-  const theirs = imagesOf(like.manifests);
+  const onPeer = imagesOf(like.manifests);
   return imagesOf(facts.manifests).flatMap((image) => {
-    const other = theirs.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));
-    return other === undefined || theirs.includes(image) ? [] : [[image, other]];
+    const other = onPeer.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));
+    return other === undefined || onPeer.includes(image) ? [] : [[image, other]];
   });
 }
 
 function* notesOnHost({ name, peer, like }: ComparedHost, world: World, change: Change): Generator<string> {
   const { wasOut, marks } = returningHosts(change)[name] ?? {};
   if (wasOut !== true) return;
-  const hosts = asJoining(change);
+  const hosts = asRejoining(change);
   const differing = differingSettings(
     { text: ownMasterConfig(name, world)?.text ?? "", host: identityOf(name, hosts) },
     { text: like.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },

@@ -29,40 +29,40 @@ import { ifReachable } from "../../formats/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { confirmedMachine } from "../host-identities.ts";
-import { lacksCompletion } from "./adoptions.ts";
+import { needsAdoptionStep } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
 type Returns = Readonly<Record<string, ReturnOperation>>;
 
 /** Decides the returns that still have steps to run on the host itself. */
-export const decideReturns = (situation: DecisionInput): Returns =>
-  mapValues(situation.change.settings.masters, ({ address }, name) => {
-    const { lines, operations: { master: last } = {} } = situation.ledger.hosts[name] ?? {};
-    if (last?.direction === "out") return last.address === address ? reverse(name, last, situation) : undefined;
-    if (!situation.isFirstRun && lines?.master !== address) return undefined;
-    const goesOn = isReturn(last) && isUnfinished(last) && !forbidsStarts(last) && !isLate(name, last, situation);
-    if (!goesOn) return replaceLostMachine(name, address, situation);
-    const resumed = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), situation) } as const;
-    return isEmpty(name, situation) ? onEmptyMachine(name, resumed, situation) : resumed;
+export const decideReturns = (input: DecisionInput): Returns =>
+  mapValues(input.change.settings.masters, ({ address }, name) => {
+    const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
+    if (last?.direction === "out") return last.address === address ? returnOfRetired(name, last, input) : undefined;
+    if (!input.isFirstRun && lines?.master !== address) return undefined;
+    const isResumed = isReturn(last) && isUnfinished(last) && !forbidsStarts(last) && !isHostDone(name, last, input);
+    if (!isResumed) return replaceLostMachine(name, address, input);
+    const resumed = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), input) } as const;
+    return isEmpty(name, input) ? onEmptyMachine(name, resumed, input) : resumed;
   });
 
 /** Decides the unfinished returns for which only host lists and load balancer pools may still need updating. */
-export const decideLateReturns = (situation: DecisionInput, early: Returns): Returns =>
-  mapValues(situation.change.settings.masters, (_line, name): ReturnOperation | undefined => {
-    const last = situation.ledger.hosts[name]?.operations?.master;
+export const decideUnfinishedReturns = (input: DecisionInput, early: Returns): Returns =>
+  mapValues(input.change.settings.masters, (_line, name): ReturnOperation | undefined => {
+    const last = input.ledger.hosts[name]?.operations?.master;
     if (name in early || !isReturn(last) || !isUnfinished(last)) return undefined;
-    const isServing = ifReachable(situation.world.hosts[name])?.readiness.ready === true;
+    const isServing = ifReachable(input.world.hosts[name])?.readiness.ready === true;
     if (!forbidsStarts(last)) return { ...last, state: isServing ? "open" : "waiting" };
-    const lacks = isMissingFromLists(name, situation);
-    const isRestored = isLate(name, last, situation) && isServing && !isDisabledInPools(name, situation);
-    if (isRestored && lacks) return { ...last, state: "open" };
-    if (!lacks && (isRestored || last.followUp === true || isInService(name, situation)))
-      return settleOperation(last, situation);
+    const isMissing = isMissingFromLists(name, input);
+    const isRestored = isHostDone(name, last, input) && isServing && !isDisabledInPools(name, input);
+    if (isRestored && isMissing) return { ...last, state: "open" };
+    if (!isMissing && (isRestored || last.followUp === true || isInService(name, input)))
+      return settleOperation(last, input);
     return { ...last, state: "waiting" };
   });
 
 /** Checks whether the last step on the host is done. Later changes to the host or its Node are the administrator's. */
-const isLate = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
+const isHostDone = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
 function isEmpty(name: string, { world }: DecisionInput): boolean {
@@ -71,33 +71,33 @@ function isEmpty(name: string, { world }: DecisionInput): boolean {
 }
 
 /** Decides the return of a retired or half-retired master that is declared again. */
-function reverse(name: string, retirement: Removal, situation: DecisionInput): ReturnOperation | undefined {
-  const { ledger, world, change } = situation;
+function returnOfRetired(name: string, retirement: Removal, input: DecisionInput): ReturnOperation | undefined {
+  const { ledger, world, change } = input;
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
-  const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, situation);
+  const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, input);
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
   const { address, left = "0", marks, egress } = retirement;
   const operation = {
-    ...newReturn(name, address, hadMember, situation),
+    ...newReturn(name, address, hadMember, input),
     left,
     wasOut,
     ...(marks && { marks }),
     ...(egress && { egress }),
   };
   const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
-  if (hasLostMember || isEmpty(name, situation)) return onEmptyMachine(name, operation, situation);
+  if (hasLostMember || isEmpty(name, input)) return onEmptyMachine(name, operation, input);
   if (wasOut) return operation;
-  const isWhole = isInService(name, situation) && !isMissingFromLists(name, situation);
-  return isWhole || isReinstalled(name, identity, situation) ? undefined : operation;
+  const isIntact = isInService(name, input) && !isMissingFromLists(name, input);
+  return isIntact || isReinstalled(name, identity, input) ? undefined : operation;
 }
 
-function newReturn(name: string, address: string, hadMember: boolean, situation: DecisionInput): ReturnOperation {
-  const { identity, operations } = situation.ledger.hosts[name] ?? {};
+function newReturn(name: string, address: string, hadMember: boolean, input: DecisionInput): ReturnOperation {
+  const { identity, operations } = input.ledger.hosts[name] ?? {};
   return {
-    id: situation.newId("master", name),
+    id: input.newId("master", name),
     address,
-    roles: rolesOf(name, hadMember || operations?.etcd !== undefined, situation),
+    roles: rolesOf(name, hadMember || operations?.etcd !== undefined, input),
     state: "open",
     direction: "in",
     source: "disk",
@@ -108,9 +108,9 @@ function newReturn(name: string, address: string, hadMember: boolean, situation:
 }
 
 /** Restores a master that was never retired. Returns undefined unless its machine is empty and acknowledged. */
-function replaceLostMachine(name: string, address: string, situation: DecisionInput): ReturnOperation | undefined {
-  const { ledger, world, change, isFirstRun } = situation;
-  if (!isEmpty(name, situation) || confirmedMachine(name, world, change) === undefined) return undefined;
+function replaceLostMachine(name: string, address: string, input: DecisionInput): ReturnOperation | undefined {
+  const { ledger, world, change, isFirstRun } = input;
+  if (!isEmpty(name, input) || confirmedMachine(name, world, change) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
   // Without a state, only the cluster can show that this host was a master.
   if (isFirstRun && members.length === 0 && node?.master !== true) return undefined;
@@ -121,11 +121,11 @@ function replaceLostMachine(name: string, address: string, situation: DecisionIn
     Math.max(Number(earlier?.left ?? 0), Number(/^\d{1,11}$/.exec(node?.returned ?? "")?.[0] ?? 0)) + 1,
   );
   const operation = {
-    ...newReturn(name, address, hadMember, situation),
+    ...newReturn(name, address, hadMember, input),
     left,
     ...(node?.marks && { marks: node.marks }),
   };
-  return onEmptyMachine(name, operation, situation);
+  return onEmptyMachine(name, operation, input);
 }
 
 /** The new machine's id is stored only once it is acknowledged. Any existing etcd member of the host has lost its data. */
@@ -137,33 +137,33 @@ function onEmptyMachine(name: string, operation: ReturnOperation, { world, chang
 
 function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionInput): ReturnOperation["roles"] {
   const facts = ifReachable(world.hosts[name]);
-  const couldHave = hadMember || (facts !== undefined && hasEtcdManifest(facts));
+  const canRunEtcd = hadMember || (facts !== undefined && hasEtcdManifest(facts));
   const needsMember =
-    hasMember(name, world, change) === true || (couldHave && !mastersWithoutEtcd(change.settings).includes(name));
+    hasMember(name, world, change) === true || (canRunEtcd && !mastersWithoutEtcd(change.settings).includes(name));
   return masterRoles.filter((role) => role !== "etcd" || needsMember);
 }
 
 /** Checks whether the host is in the cluster with a different member, Node or machine than the retirement recorded. */
-function isReinstalled(name: string, was: Identity, { world, change }: DecisionInput): boolean {
+function isReinstalled(name: string, stored: Identity, { world, change }: DecisionInput): boolean {
   if (isTraceUnknown(world, change)) return false;
   const { members, node } = clusterTraceOf(name, world, change);
-  if (members.length > 0) return !members.includes(was.member ?? "");
-  const isOtherNode = was.node !== undefined && String(node?.created) !== was.node;
-  return isOtherNode || describeMachineChange(node?.machine ?? "", was.machine) !== undefined;
+  if (members.length > 0) return !members.includes(stored.member ?? "");
+  const isOtherNode = stored.node !== undefined && String(node?.created) !== stored.node;
+  return isOtherNode || describeMachineChange(node?.machine ?? "", stored.machine) !== undefined;
 }
 
 /** Detects a master without a member that was retired while it was down, and whose kubelet then registered a new Node. */
-function hasRegisteredAgain(name: string, was: Identity, situation: DecisionInput): boolean {
-  const { world, change } = situation;
+function hasRegisteredAgain(name: string, stored: Identity, input: DecisionInput): boolean {
+  const { world, change } = input;
   const facts = ifReachable(world.hosts[name]);
   if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
   const isDisabled = (manifest: string): boolean => isManifestDisabled(facts, manifest);
-  return isReinstalled(name, was, situation) && [apiPod.manifest, controllersPod.manifest].some(isDisabled);
+  return isReinstalled(name, stored, input) && [apiPod.manifest, controllersPod.manifest].some(isDisabled);
 }
 
 /** Checks that everything a retirement would stop is running, and that the host receives pods and traffic. */
-function isInService(name: string, situation: DecisionInput): boolean {
-  const { world, change } = situation;
+function isInService(name: string, input: DecisionInput): boolean {
+  const { world, change } = input;
   const facts = ifReachable(world.hosts[name]);
   return (
     facts?.readiness.ready === true &&
@@ -171,7 +171,7 @@ function isInService(name: string, situation: DecisionInput): boolean {
     (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true) &&
     facts.nodeService?.active === true &&
     clusterTraceOf(name, world, change).node?.unschedulable === false &&
-    !isDisabledInPools(name, situation)
+    !isDisabledInPools(name, input)
   );
 }
 
@@ -184,7 +184,7 @@ export const isDisabledInPools = (name: string, { world, change }: DecisionInput
 export function isMissingFromLists(name: string, { world, change }: DecisionInput): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
   return (
-    lacksCompletion(name, world, change, isListEdit) ||
+    needsAdoptionStep(name, world, change, isListEdit) ||
     undefinedIfRefused(() => change.planners.inventoryReturn(world, withReturning(change, {})))?.length !== 0
   );
 }

@@ -7,13 +7,13 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type UndeclaredHost, sightingsInWords } from "./undeclared/hosts.ts";
+import { type UndeclaredHost, describeSightings } from "./undeclared/hosts.ts";
 import {
   type UndeclaredVerdict,
   firstAddressOf,
-  isAtWork,
-  isNamedMaster,
-  judgeUndeclared,
+  isActiveInCluster,
+  isListedAsMaster,
+  classifyUndeclared,
   undeclaredHosts,
 } from "./undeclared/verdicts.ts";
 
@@ -23,17 +23,17 @@ import {
  * undeclared etcd member is always refused, here or by `checkMembers`.
  */
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
-  if (before !== undefined) return judgeUnknownToState(world, change, before);
-  const all = judgeUndeclared(world, change);
+  if (before !== undefined) return checkUnknownToState(world, change, before);
+  const all = classifyUndeclared(world, change);
   const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
-  const late = all
+  const unplanned = all
     .filter((verdict) => verdict.says === "leaves" && !isPlanned(verdict))
     .map(({ undeclared, text }) => {
       const message = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
       return new Refusal("retirement-unplanned", message, { about: undeclared.name });
     });
   return {
-    refusals: [...all.flatMap(({ refusal }) => refusal ?? []), ...late],
+    refusals: [...all.flatMap(({ refusal }) => refusal ?? []), ...unplanned],
     notes: all
       .filter((verdict) => verdict.says === "told" || (verdict.says === "leaves" && isPlanned(verdict)))
       .map(({ text }) => text),
@@ -41,10 +41,10 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
 };
 
 /** Returns the ids of the etcd members that this check refuses, so that other checks do not refuse them again. */
-export const membersReported = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
+export const refusedMemberIds = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
   const reported =
     before === undefined
-      ? judgeUndeclared(world, change)
+      ? classifyUndeclared(world, change)
           .filter(({ says }) => says === "refused")
           .map(({ undeclared }) => undeclared)
       : unknownMasters(world, change, before).filter((undeclared) => retiredNameOf(undeclared, change) !== undefined);
@@ -55,8 +55,8 @@ const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
   sightings.filter(({ place }) => place === "member").map(({ detail }) => detail);
 
 /** Returns the ids of the undeclared members that would be removed if the user acknowledged the offered `host-gone`. */
-export const membersOfferedAsGone = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
-  (before === undefined ? judgeUndeclared(world, change) : [])
+export const hostGoneMemberIds = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
+  (before === undefined ? classifyUndeclared(world, change) : [])
     .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
     .flatMap(({ undeclared }) => memberIdsOf(undeclared));
 
@@ -64,7 +64,8 @@ export const membersOfferedAsGone = (world: World, change: Change, before: HostA
 const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>
   undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master"), ...returningMasters(change) }).filter(
     (undeclared) =>
-      isNamedMaster(undeclared) || (retiredNameOf(undeclared, change) !== undefined && isAtWork(undeclared)),
+      isListedAsMaster(undeclared) ||
+      (retiredNameOf(undeclared, change) !== undefined && isActiveInCluster(undeclared)),
   );
 
 const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
@@ -75,7 +76,7 @@ const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): str
     name === "" ? addresses.includes(canonicalAddress(address)) : retiredName === name,
   )?.[0];
 
-function judgeUnknownToState(
+function checkUnknownToState(
   world: World,
   change: Change,
   before: HostAddresses,
@@ -85,34 +86,36 @@ function judgeUnknownToState(
   for (const undeclared of unknownMasters(world, change, before)) {
     const name = retiredNameOf(undeclared, change);
     if (name === undefined) {
-      if (isAtWork(undeclared)) notes.push(neverKnownNote(undeclared));
+      if (isActiveInCluster(undeclared)) notes.push(unknownMasterNote(undeclared));
     } else if (isEtcdMember(undeclared))
       refusals.push(
-        new Refusal("master-again", namedAgainText(undeclared, name, change), {
+        new Refusal("master-again", describeReappearance(undeclared, name, change), {
           about: [undeclared.name, ...undeclared.addresses].join(" "),
         }),
       );
-    else notes.push(namedAgainText(undeclared, name, change));
+    else notes.push(describeReappearance(undeclared, name, change));
   }
   return { refusals, notes };
 }
 
-const neverKnownNote = (undeclared: UndeclaredHost): string =>
-  `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${sightingsInWords(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
+const unknownMasterNote = (undeclared: UndeclaredHost): string =>
+  `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${describeSightings(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
   "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
 
 /** Returns the message for a retired master that has reappeared, with advice that depends on where it was found. */
-function namedAgainText(undeclared: UndeclaredHost, name: string, change: Change): string {
+function describeReappearance(undeclared: UndeclaredHost, name: string, change: Change): string {
   const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
   const host = `${name} (${address})`;
   if (isEtcdMember(undeclared)) {
-    const places = sightingsInWords(undeclared.sightings.filter(({ place }) => place === "member" || place === "node"));
+    const places = describeSightings(
+      undeclared.sightings.filter(({ place }) => place === "member" || place === "node"),
+    );
     return `${host} left, and is a master of the cluster again, in ${places}: declare it, as \`${name}: { address: ${address} }\` below openshift-masters:masters`;
   }
-  if (!isAtWork(undeclared))
-    return `${host} left, and is named again in ${sightingsInWords(undeclared.sightings)}; nothing is done about that: take it out there, or, if it is a master again, declare it`;
+  if (!isActiveInCluster(undeclared))
+    return `${host} left, and is named again in ${describeSightings(undeclared.sightings)}; nothing is done about that: take it out there, or, if it is a master again, declare it`;
   return (
-    `${host} left, and is in ${sightingsInWords(undeclared.sightings)} again; nothing is done about that. If it was set up anew as a master, declare it. If the old machine was switched on, its API acts on what it ` +
+    `${host} left, and is in ${describeSightings(undeclared.sightings)} again; nothing is done about that. If it was set up anew as a master, declare it. If the old machine was switched on, its API acts on what it ` +
     `was configured for: there move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, wait until their ports are closed, and \`systemctl disable --now\` ` +
     `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/retired-host.md#may-i-switch-it-on)`
   );

@@ -8,7 +8,7 @@ import { returningMasters, stayingAs } from "../../engine/model/change-hosts.ts"
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { ownMasterConfig } from "../../engine/model/returns.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
-import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../../formats/facts.ts";
 
 /** Returns the images of the static pods, and the `pod` and `node` images of the same release. */
@@ -27,7 +27,7 @@ export function collectProfiles(
   world: World,
   masters: HostAddresses,
 ): Promise<Record<string, MasterProfile | Unknown>> {
-  return awaitValues(masters, async (address, name) => {
+  return mapValuesAsync(masters, async (address, name) => {
     const host = world.hosts[name];
     if (!isReachable(host)) return { unknown: "it cannot be reached" };
     const config = ownMasterConfig(name, world);

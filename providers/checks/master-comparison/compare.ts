@@ -92,7 +92,7 @@ function groupsOf({ entriesOf }: Aspect, profiles: Profiles): Group[] {
     return entries && { name, profile, entries, key: [...new Set(entries.map(({ value }) => value))].sort().join() };
   });
   return [...groupBy(Object.values(members), ({ key }) => key).values()]
-    .map((same) => ({ ...same[0], masters: same.map(({ name }) => name) }))
+    .map((group) => ({ ...group[0], masters: group.map(({ name }) => name) }))
     .toSorted((a, b) => b.masters.length - a.masters.length);
 }
 
@@ -102,7 +102,7 @@ function entriesOnlyIn(group: Group, other: Group): Entry[] {
 }
 
 function differenceBetween({ item }: Aspect, own: Group, peers: Group, now: number): MasterDifference {
-  const [lacking, extra] = [entriesOnlyIn(peers, own), entriesOnlyIn(own, peers)];
+  const [missing, extra] = [entriesOnlyIn(peers, own), entriesOnlyIn(own, peers)];
   const labels = (entries: readonly Entry[]): string[] => [
     ...new Set(entries.map(({ label }) => escapeControls(label))),
   ];
@@ -115,11 +115,11 @@ function differenceBetween({ item }: Aspect, own: Group, peers: Group, now: numb
   const files = [items[item], ...(item === "front-proxy-ca" ? [proxyClient] : [])];
   return {
     ...common,
-    details: labels([...lacking, ...extra]),
+    details: labels([...missing, ...extra]),
     files: files
       .flatMap(({ certificates, secrets }) => [...certificates, ...secrets])
       .map((path) => escapeControls(path)),
-    harmful: item === "ca-bundle" ? lacking.some(({ expires = 0 }) => expires > now) : "harm" in comparedItems[item],
+    harmful: item === "ca-bundle" ? missing.some(({ expires = 0 }) => expires > now) : "harm" in comparedItems[item],
   };
 }
 

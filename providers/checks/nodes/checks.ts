@@ -9,42 +9,44 @@ import {
   mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
-import { nodesCalledLike, ownNodeName } from "../../engine/model/foreign-machines.ts";
+import { nodesMatchingHostName, ownNodeName } from "../../engine/model/foreign-machines.ts";
 import { hostsOfStayingMembers, nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
-import { identityAtBalancer, serversBesideNodes } from "../../engine/model/pools.ts";
+import { identityAtBalancer, serversSharingNodePools } from "../../engine/model/pools.ts";
 import { type Change, type World, isAcknowledgedGone, cannotBeDrained } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { dispensablePools, judgeDispensablePools } from "../load-balancers.ts";
+import { dispensablePools, checkDispensablePools } from "../load-balancers.ts";
 
 /** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
   const cluster = ifReachable(world.cluster);
   if (cluster === undefined || cluster.unknown.length > 0) return {};
-  const judgements = leavingNodeNames(change).map((name): Partial<PreflightResult> => {
+  const results = leavingNodeNames(change).map((name): Partial<PreflightResult> => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
-    if (node === undefined) return judgeWithoutNode(name, world);
+    if (node === undefined) return checkMissingNode(name, world);
     const facts = world.hosts[name];
-    if (!isReachable(facts)) return judgeSilentNode(name, facts?.unreachable ?? "it was not looked at", world, change);
-    const moves = (cluster.pods[name] ?? []).some(isEvictable);
+    if (!isReachable(facts))
+      return checkUnreachableNode(name, facts?.unreachable ?? "it was not looked at", world, change);
+    const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
     return mergeCheckResults([
-      moves && !node.ready ? refuseNotReady(name, facts) : {},
-      judgeMemberThere(name, facts, change),
+      hasPodsToEvict && !node.ready ? refuseNotReady(name, facts) : {},
+      checkEtcdOnNode(name, facts, change),
     ]);
   });
-  const keeps = change.settings.credentials === "destroy" && judgements.length > 0;
-  const kept = "no credential is destroyed on a node, since no archive holds them: the report has the commands";
-  return mergeCheckResults([...judgements, { notes: keeps ? [kept] : [] }]);
+  const keepsCredentials = change.settings.credentials === "destroy" && results.length > 0;
+  const credentialsNote =
+    "no credential is destroyed on a node, since no archive holds them: the report has the commands";
+  return mergeCheckResults([...results, { notes: keepsCredentials ? [credentialsNote] : [] }]);
 };
 
 /** Handles a host whose Node was deleted, or whose Node has neither the declared name nor the declared address. */
-function judgeWithoutNode(name: string, world: World): Partial<PreflightResult> {
+function checkMissingNode(name: string, world: World): Partial<PreflightResult> {
   const identity = ifReachable(world.hosts[name])?.identity;
-  const [node] = identity ? nodesCalledLike(identity, world) : [];
+  const [node] = identity ? nodesMatchingHostName(identity, world) : [];
   if (node === undefined)
     return {
       notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
@@ -53,25 +55,25 @@ function judgeWithoutNode(name: string, world: World): Partial<PreflightResult> 
   return { refusals: [new Refusal("node-name-unlearnt", text, { about: name })] };
 }
 
-function judgeSilentNode(name: string, why: string, world: World, change: Change): Partial<PreflightResult> {
+function checkUnreachableNode(name: string, reason: string, world: World, change: Change): Partial<PreflightResult> {
   const risk = `host-gone:${name}`;
   if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
-        `${name} is gone (${escapeControls(why)}), as acknowledged: ${cannotBeDrained(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
+        `${name} is gone (${escapeControls(reason)}), as acknowledged: ${cannotBeDrained(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
       ],
     };
-  const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`${risk}\`; then nothing is switched off there, and it is drained only while its Node is Ready`;
+  const text = `${name} leaves and cannot be reached (${reason}): bring it back, or acknowledge \`${risk}\`; then nothing is switched off there, and it is drained only while its Node is Ready`;
   return { refusals: [new Refusal("leaving-unreachable", text, { about: name, risks: [risk] })] };
 }
 
 function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
-  const mend = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
-  const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${mend}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
+  const fix = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
+  const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${fix}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
   return { passing: [new Refusal("node-service-stopped", text, { about: name })] };
 }
 
-function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {
+function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {
   const isMember = name in hostsOfStayingMembers(change);
   if (isMember && facts.pods.includes(etcdPod.manifest)) {
     const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
@@ -88,7 +90,7 @@ function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Par
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   const dispensable = dispensablePools(world, change);
   const passing = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
-    const pools = isReachable(facts) ? (undefinedIfRefused(() => serversBesideNodes(facts, change)) ?? []) : [];
+    const pools = isReachable(facts) ? (undefinedIfRefused(() => serversSharingNodePools(facts, change)) ?? []) : [];
     return pools
       .filter(({ others }) => others.length === 0)
       .filter(({ section }) => !dispensable.some((pool) => pool.balancer === balancer && pool.section === section))
@@ -97,11 +99,11 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
         return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
       });
   });
-  return { ...judgeDispensablePools(dispensable, change), passing };
+  return { ...checkDispensablePools(dispensable, change), passing };
 };
 
 /** Clients may reach a router through DNS, or through a load balancer that this program does not manage. */
-export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, change) => {
+export const checkUnmanagedRouters: PreflightCheck = ({ room, balancers }, change) => {
   const routers = (ifKnown(room)?.pods ?? []).filter(isRouterPod);
   const isInPool = (name: string): boolean =>
     Object.values(balancers).some(

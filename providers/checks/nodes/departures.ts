@@ -11,7 +11,7 @@ import {
   type Operation,
   type Operations,
   fieldOf,
-  linesIn,
+  declaredHostsIn,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
 import { keepsBalancer } from "../../engine/model/change-hosts.ts";
@@ -26,7 +26,7 @@ import { type HostAddresses, ifReachable, isReachable } from "../../formats/fact
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type NodeIndex, declaredNodesNow, nodeIdentity, nodeIndexOf } from "./known-nodes.ts";
+import { type NodeIndex, bindDeclaredNodes, nodeIdentity, nodeIndexOf } from "./known-nodes.ts";
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;
@@ -47,26 +47,26 @@ type NodeVerdict =
   | { readonly is: "forgotten" | "superseded"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-export function decideNodes(situation: DecisionInput): NodeDecision {
-  const { ledger, world, change, newId } = situation;
+export function decideNodes(input: DecisionInput): NodeDecision {
+  const { ledger, world, change, newId } = input;
   const index = nodeIndexOf(world);
   const [before, earlier] = [fieldOf(ledger, "node"), operationsOn(ledger, "node")];
-  const declared = declaredNodesNow(world, change, before);
+  const declared = bindDeclaredNodes(world, change, before);
   const undeclared = filterKeys(before, (name) => !Object.hasOwn(declared, name));
-  const judged = filterKeys(undeclared, (name) => earlier[name]?.state !== "superseded");
-  const takers = declaredWords(change, declared);
-  const etcdHosts = linesIn(ledger, "etcd");
-  const verdicts = mapValues(judged, (node, name): NodeVerdict => {
+  const candidates = filterKeys(undeclared, (name) => earlier[name]?.state !== "superseded");
+  const declaredByAlias = indexByAlias(change, declared);
+  const etcdHosts = declaredHostsIn(ledger, "etcd");
+  const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
     // If the node was already an etcd host or a load balancer too, its line has not moved to that list.
     const hadLineIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
-    const taker = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
-      .flatMap((word) => takers.get(canonicalAddress(word)) ?? [])
+    const successor = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
+      .flatMap((word) => declaredByAlias.get(canonicalAddress(word)) ?? [])
       .find((host) => !(host.name === name && hadLineIn(host.role)));
-    if (taker === undefined) return judgeNode(name, node, situation, index);
-    const who = taker.name === name ? "it" : `${taker.name}, which has its place,`;
-    const why = `${who} is declared below openshift-masters:${taker.role}`;
+    if (successor === undefined) return decideNode(name, node, input, index);
+    const who = successor.name === name ? "it" : `${successor.name}, which has its place,`;
+    const why = `${who} is declared below openshift-masters:${successor.role}`;
     return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why };
   });
   const operations = mapValues(undeclared, ({ address }, name): Operation<"node"> | undefined => {
@@ -95,7 +95,7 @@ export function decideNodes(situation: DecisionInput): NodeDecision {
     operations,
     bindings: { ...bindings, ...declared },
     present,
-    deleted: mapValues(judged, ({ address }, name) =>
+    deleted: mapValues(candidates, ({ address }, name) =>
       !(name in earlier) && present.includes(name) ? address : undefined,
     ),
     refusals: Object.values(verdicts).flatMap((verdict) => (verdict.is === "refused" ? [verdict.why] : [])),
@@ -106,7 +106,7 @@ export function decideNodes(situation: DecisionInput): NodeDecision {
       ...staleLineNotes(declared, index),
     ],
     left: Object.entries(before).flatMap(([name, node]) =>
-      name in abandoned ? leftOfRetirement(name, node, name in declared, index) : [],
+      name in abandoned ? manualUndoSteps(name, node, name in declared, index) : [],
     ),
   };
 }
@@ -115,8 +115,8 @@ function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string
   const forgotten = Object.entries(verdicts).flatMap(([name, verdict]) =>
     verdict.is === "forgotten" || verdict.is === "superseded" ? [{ name, why: verdict.why }] : [],
   );
-  return [...groupBy(forgotten, ({ why }) => why)].map(([why, some]) => {
-    const names = some.map(({ name }) => name);
+  return [...groupBy(forgotten, ({ why }) => why)].map(([why, group]) => {
+    const names = group.map(({ name }) => name);
     return `not retired, only forgotten: ${truncatedList(names, 5)}, since ${why}`;
   });
 }
@@ -124,74 +124,74 @@ function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string
 /** Reports declared nodes whose Node is gone and whose address now belongs to another Node. */
 const staleLineNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
   Object.entries(declared).flatMap(([name, { node, address }]) => {
-    const [tenant] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
-    if (tenant === undefined) return [];
-    return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(ownNodeName(tenant))} now: rename the line to that, or delete it`;
+    const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
+    if (otherNode === undefined) return [];
+    return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(ownNodeName(otherNode))} now: rename the line to that, or delete it`;
   });
 
 /** Indexes the declared hosts by all their names and addresses, including their Node names. */
-function declaredWords(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
-  const words = declaredEntries(change).flatMap(([role, name, { address = name, sshAddress = name }]) =>
+function indexByAlias(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
+  const aliases = declaredEntries(change).flatMap(([role, name, { address = name, sshAddress = name }]) =>
     [name, address, sshAddress, known[name]?.node ?? nodeNameOf(name, change)].map((word) => ({ word, name, role })),
   );
-  return groupBy(words, ({ word }) => canonicalAddress(word));
+  return groupBy(aliases, ({ word }) => canonicalAddress(word));
 }
 
-function judgeNode(
+function decideNode(
   name: string,
-  was: NodeBinding,
+  stored: NodeBinding,
   { ledger, world }: DecisionInput,
   index: NodeIndex | undefined,
 ): NodeVerdict {
-  const isNow = ledger.hosts[name]?.operations?.node === undefined;
+  const wasDeclared = ledger.hosts[name]?.operations?.node === undefined;
   // Other checks refuse the change if the cluster cannot be queried.
-  if (index === undefined) return { is: "out", node: was, isPresent: isNow };
-  const node = index.byName.get(was.node ?? name);
-  const other = (why: string): NodeVerdict => {
-    if (!isNow) return { is: "forgotten", why };
-    const text = `${name} (${was.address}) is not the node of the last \`pulumi up\`: ${why}. Put its line back, with the right address, and run \`pulumi up\`; if it is to go, delete the line again then`;
+  if (index === undefined) return { is: "out", node: stored, isPresent: wasDeclared };
+  const node = index.byName.get(stored.node ?? name);
+  const replaced = (why: string): NodeVerdict => {
+    if (!wasDeclared) return { is: "forgotten", why };
+    const text = `${name} (${stored.address}) is not the node of the last \`pulumi up\`: ${why}. Put its line back, with the right address, and run \`pulumi up\`; if it is to go, delete the line again then`;
     return { is: "refused", why: new Refusal("node-replaced", text, { about: name }) };
   };
-  const tenant = index.at(was.address).find((candidate) => candidate !== node);
-  if (tenant !== undefined) {
-    const why = `its address is that of the Node ${escapeControls(ownNodeName(tenant))}`;
-    return node === undefined ? { is: "superseded", why } : other(why);
+  const otherNode = index.at(stored.address).find((candidate) => candidate !== node);
+  if (otherNode !== undefined) {
+    const why = `its address is that of the Node ${escapeControls(ownNodeName(otherNode))}`;
+    return node === undefined ? { is: "superseded", why } : replaced(why);
   }
   if (node === undefined) {
-    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", was.machine);
-    const group = isNow ? otherRoleInInventory(name, was, world) : undefined;
-    if (!isNow || (machine ?? group) === undefined) return { is: "out", node: was, isPresent: false };
+    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", stored.machine);
+    const group = wasDeclared ? otherRoleInInventory(name, stored, world) : undefined;
+    if (!wasDeclared || (machine ?? group) === undefined) return { is: "out", node: stored, isPresent: false };
     const why =
       machine === undefined
         ? `its Node is gone, and the inventory lists it in [${group ?? ""}] instead of [nodes]`
-        : `its Node is gone and ${was.address} is another machine now; remove it from pools and inventory manually`;
+        : `its Node is gone and ${stored.address} is another machine now; remove it from pools and inventory manually`;
     return { is: "superseded", why };
   }
   if (node.master === true) return { is: "forgotten", why: "its Node is labelled as a master" };
-  if ((node.created ?? 0) === was.created) return { is: "out", node: was, isPresent: true };
-  const isSameMachine = isNow && was.machine !== undefined && node.machine === was.machine;
-  if (isSameMachine) return { is: "out", node: { ...was, ...nodeIdentity(node, index) }, isPresent: true };
-  return other("its Node was registered anew since");
+  if ((node.created ?? 0) === stored.created) return { is: "out", node: stored, isPresent: true };
+  const isSameMachine = wasDeclared && stored.machine !== undefined && node.machine === stored.machine;
+  if (isSameMachine) return { is: "out", node: { ...stored, ...nodeIdentity(node, index) }, isPresent: true };
+  return replaced("its Node was registered anew since");
 }
 
 /** Returns the inventory group ([lb] or [nfs]) that the host is in, if it is no longer in [nodes]. */
 function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
-  const isIn = (group: string): boolean =>
+  const isInGroup = (group: string): boolean =>
     isReachable(inventory) &&
     undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, [{ name, addresses: [address] }]))
       ?.length === 1;
-  return isIn("nodes") ? undefined : ["lb", "nfs"].find(isIn);
+  return isInGroup("nodes") ? undefined : ["lb", "nfs"].find(isInGroup);
 }
 
 /** Lists what to undo manually. Adding a node's line back cancels its retirement, but does not undo any step. */
-function leftOfRetirement(name: string, was: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
-  const node = index?.byName.get(was.node ?? name);
+function manualUndoSteps(name: string, stored: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
+  const node = index?.byName.get(stored.node ?? name);
   if (index === undefined) return [];
   if (node === undefined)
     return isDeclared
       ? [`${name} was retired, and its line does not bring it back: openshift-ansible's scale-up of nodes does`]
       : [];
-  if ((node.created ?? 0) !== was.created) return [];
+  if ((node.created ?? 0) !== stored.created) return [];
   const undo = [
     ...(node.ready ? [] : ["start its node service, and flanneld if it had one"]),
     ...(node.unschedulable ? [`\`${uncordonCommand(ownNodeName(node))}\``] : []),

@@ -8,7 +8,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { isAddress, ownLogInOf } from "../../formats/settings.ts";
+import { isAddress, hostLoginSettings } from "../../formats/settings.ts";
 
 export interface NodeIndex {
   readonly byName: ReadonlyMap<string, ClusterNode>;
@@ -21,8 +21,8 @@ const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[
 /** Returns undefined if the cluster could not be queried. */
 export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
   if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
-  const words = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));
-  const byAddress = groupBy(words, ({ word }) => canonicalAddress(word));
+  const entries = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));
+  const byAddress = groupBy(entries, ({ word }) => canonicalAddress(word));
   return {
     byName: new Map(cluster.nodes.map((node) => [ownNodeName(node), node])),
     at: (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
@@ -41,16 +41,16 @@ export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBind
  * Matches each declared node to a Node by its name, or else by its short name or address, without contacting it. An
  * existing match is kept when the Node is gone, because another Node at that address is a different host.
  */
-export function declaredNodesNow(world: World, change: Change, before: NodeBindings): NodeBindings {
+export function bindDeclaredNodes(world: World, change: Change, before: NodeBindings): NodeBindings {
   const index = nodeIndexOf(world);
   return mapValues(change.settings.nodes, ({ address }, name): NodeBinding => {
-    const logIn = ownLogInOf(change.settings, name);
+    const logIn = hostLoginSettings(change.settings, name);
     const line = { address, ...(logIn && { logIn }) };
     if (index === undefined) return { ...before[name], ...line };
-    const fitting = new Set(
+    const matching = new Set(
       [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
     );
-    const free = [...fitting].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
+    const free = [...matching].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
     const bound: NodeBinding = before[name]?.address === address ? { ...before[name] } : { address };
     delete bound.logIn;
     const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);

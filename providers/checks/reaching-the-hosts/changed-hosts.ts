@@ -17,35 +17,35 @@ import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import {
   type IdentityKind,
   type LastUp,
-  changedRisk,
-  changedRiskOf,
+  identityChangeRisks,
+  identityRiskOf,
   currentIdentities,
   isChangeAccepted,
   isNewMaster,
   undeclaredBalancers,
 } from "../host-identities.ts";
 
-const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
+const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[];
 
 /**
  * A different machine at a known address is always refused. A replaced etcd member is refused only if a host leaves.
  * Both can be acknowledged for a remaining host, but not for a leaving host, whose replacement would be retired
  * instead.
  */
-export function checkChangedHosts(world: World, change: Change, memory: LastUp): PreflightResult {
-  const { known, before } = memory;
+export function checkChangedHosts(world: World, change: Change, lastUp: LastUp): PreflightResult {
+  const { known, before } = lastUp;
   const current = Object.entries(currentIdentities(world, change)).filter(
     ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,
   );
   const changed = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) =>
-      judgeIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, memory),
+      compareIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, lastUp),
     ),
   );
   const refusalsFor = (what: IdentityKind) =>
     changed.filter((entry) => entry.what === what).map(({ refusal }) => refusal);
   const masters = leavingMasters(change);
-  const removes = masters.length + leavingMembers(change).length > 0;
+  const hasRemoval = masters.length + leavingMembers(change).length > 0;
   const forgotten = undeclaredBalancers(world, change, known).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
   );
@@ -58,9 +58,9 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
       ),
   );
   // An acknowledgement that stays in the configuration might hide the next unexpected change.
-  const needless = current.flatMap(([name, is]) =>
+  const unneeded = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) => {
-      const risk = changedRiskOf(what, name);
+      const risk = identityRiskOf(what, name);
       const accepting = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
       return is[what] !== undefined && is[what] === known[name]?.[what]
         ? accepting.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
@@ -70,11 +70,11 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
   return {
     refusals: [
       ...refusalsFor("machine"),
-      ...(removes ? refusalsFor("member") : []),
+      ...(hasRemoval ? refusalsFor("member") : []),
       ...(masters.length > 0 ? pools : []),
     ],
     passing: [],
-    notes: [...(removes ? [] : refusalTexts(refusalsFor("member"))), ...needless],
+    notes: [...(hasRemoval ? [] : refusalTexts(refusalsFor("member"))), ...unneeded],
     left: Object.keys(returningHosts(change)).flatMap((master) =>
       forgotten.map(
         (name) => `the load balancer ${name} is no longer declared: if it is in use, add ${master} to its pools`,
@@ -87,7 +87,7 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
 const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
 /** These risks have no effect on a remaining host now, but would be accepted silently when that host is retired. */
-export const checkEarlyAcceptance: PreflightCheck = (_world, change) => ({
+export const checkPrematureRisks: PreflightCheck = (_world, change) => ({
   notes: change.settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
     const mayLeave =
@@ -104,18 +104,18 @@ interface ComparedIdentity {
   readonly is: string | undefined;
 }
 
-function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
+function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
   if (was === undefined || is === undefined || was === is) return [];
   // A master that only leaves etcd stays in the cluster, so its new machine can be acknowledged.
   const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
   const at = address === undefined ? name : `${name} (${address})`;
-  const risk = changedRiskOf(what, name);
+  const risk = identityRiskOf(what, name);
   const { acknowledge } = change.settings;
-  const isSpent = acknowledge.includes(risk);
-  const wanted = isSpent ? `${risk}:${is.slice(0, 8)}` : risk;
-  const accept = isSpent
+  const isUsedUp = acknowledge.includes(risk);
+  const wanted = isUsedUp ? `${risk}:${is.slice(0, 8)}` : risk;
+  const accept = isUsedUp
     ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${wanted}\``
     : `acknowledge \`${wanted}\` until the next \`pulumi up\` is through`;
   const ids = `${what === "machine" ? "its machine id" : "its id"} is ${is}, and was ${was}`;
@@ -123,7 +123,7 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
     what === "machine"
       ? `${at} is another machine than at the last \`pulumi up\`: ${ids}`
       : `the etcd member of ${at} is another than at the last \`pulumi up\`: ${ids}`;
-  const code = changedRisk[what];
+  const code = identityChangeRisks[what];
   if (leaves)
     return [
       { what, refusal: new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name }) },
@@ -137,7 +137,7 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
 
 /** Explains how to retire the machine that has replaced a master. `what` lists the changes to acknowledge. */
 export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
-  const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
+  const risks = what.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
   const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
   if (!retiringHosts(change).includes(name))
     return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${up}; if it is to go, put that key back then`;

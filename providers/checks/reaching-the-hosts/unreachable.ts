@@ -14,14 +14,14 @@ import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check
 import { balancerWarning } from "../../engine/model/declared-hosts.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
-import { isLeftInCluster } from "../../engine/model/planner.ts";
+import { isStillReferenced } from "../../engine/model/planner.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { brokenHosts, orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
-import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
+import { findBrokenHosts, retireInsteadAdvice, skipMemberAdvice } from "../broken-hosts.ts";
+import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
@@ -30,8 +30,8 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   passing: stayingMasters(change).flatMap((name) => {
     const facts = world.hosts[name];
     // A master with an unhealthy etcd member is already refused for that reason.
-    if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
-    const text = `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`;
+    if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).etcd.has(name)) return [];
+    const text = `the API of ${name} is not ready (${describeReadiness(facts)}): repair it first`;
     return new Refusal("api-not-ready", text, { about: name });
   }),
 });
@@ -40,17 +40,17 @@ function* refuseStayingHost(name: string, world: World, change: Change, before?:
   const facts = world.hosts[name];
   const isMaster = staysAs(name, change, "master");
   if (!isReachable(facts)) {
-    const { text, risks } = isMaster ? { text: "", risks: [] } : orWithoutMember(name, world, change);
+    const { text, risks } = isMaster ? { text: "", risks: [] } : skipMemberAdvice(name, world, change);
     yield new Refusal(
       "host-unreachable",
-      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}${text}`,
+      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${retireInsteadAdvice(world, change, before)}${text}`,
       { about: name, risks },
     );
     return;
   }
-  if (staysAs(name, change, "etcd")) yield* refuseIllMember(name, world, change, before);
-  for (const why of facts.unreadable)
-    yield new Refusal("file-unreadable", `${name}: ${why}, so it cannot be edited`, { about: `${name} ${why}` });
+  if (staysAs(name, change, "etcd")) yield* refuseUnhealthyMember(name, world, change, before);
+  for (const reason of facts.unreadable)
+    yield new Refusal("file-unreadable", `${name}: ${reason}, so it cannot be edited`, { about: `${name} ${reason}` });
   if (isMaster && facts.files.masterConfig === undefined)
     yield new Refusal(
       "master-config-missing",
@@ -81,17 +81,17 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   for (const name of retiringHosts(change)) {
     const facts = world.hosts[name];
     if (facts === undefined || isReachable(facts) || isAcknowledgedGone(name, world, change)) continue;
-    const why = facts.unreachable;
-    if (isStillNamed(name, world, change, before)) {
-      const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`;
+    const reason = facts.unreachable;
+    if (isStillInCluster(name, world, change, before)) {
+      const text = `${name} leaves and cannot be reached (${reason}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`;
       refusals.push(new Refusal("leaving-unreachable", text, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
+        `${name} leaves, cannot be reached (${reason}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no member of etcd any more and cannot be reached (${why}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
+        `${name} is no member of etcd any more and cannot be reached (${reason}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
       );
   }
   return {
@@ -114,18 +114,23 @@ function refuseStillRunning(name: string, world: World, change: Change): Refusal
 }
 
 /** Checks whether etcd or the cluster still refers to the host. If not, a retired host does not have to be reachable. */
-export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {
+export function isStillInCluster(
+  name: string,
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+): boolean {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
   if (!leavesAs(name, change, "node")) return isMember;
   const isNode = !isReachable(world.cluster) || world.cluster.nodes.some((node) => node.name === name);
   if (isMember || isNode) return true;
   const address = leavingHosts(change)[name]?.address ?? name;
-  return name in (before ?? {}) && isLeftInCluster(world, withLeaving(change, asMasters({ [name]: address })));
+  return name in (before ?? {}) && isStillReferenced(world, withLeaving(change, asMasters({ [name]: address })));
 }
 
 /** If all hosts are unreachable for the same reason, such as a wrong SSH key, only that reason is reported. */
-export function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
+export function refuseAllUnreachable(world: World, change: Change): Refusal | undefined {
   const hosts = [...stayingMasters(change).map((name) => world.hosts[name]), ...Object.values(world.balancers)];
   const causes = new Set(hosts.map((facts) => (facts === undefined || isReachable(facts) ? "" : facts.unreachable)));
   const [cause = ""] = causes;

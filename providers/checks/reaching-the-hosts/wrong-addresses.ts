@@ -31,17 +31,17 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
   return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
-    const fits = (other: string): boolean => hasHostName(facts.identity, other);
-    if ([name, nodeNameOf(name, change)].some(fits)) return [];
+    const hasName = (other: string): boolean => hasHostName(facts.identity, other);
+    if ([name, nodeNameOf(name, change)].some(hasName)) return [];
     // If no Node has the declared name, any Node may be this host's own, so Node names are not compared.
     const other = [...all, ...(nodes.has(name) ? nodes : [])].find(
-      (candidate) => candidate !== name && fits(candidate),
+      (candidate) => candidate !== name && hasName(candidate),
     );
     if (other === undefined) return [];
-    const at = loginsOf(change)[name]?.sshAddress ?? address;
+    const sshAddress = loginsOf(change)[name]?.sshAddress ?? address;
     return new Refusal(
       "addresses-mixed-up",
-      `the host that answers for ${name} at ${at} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
+      `the host that answers for ${name} at ${sshAddress} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
       { about: name },
     );
   });
@@ -66,7 +66,7 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
 export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
   if (!isReachable(cluster)) return [];
 
-  const unlearnt = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
+  const unknownNames = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
     const node = cluster.nodes.find(
       (candidate) => candidate.address !== undefined && isSameAddress(candidate.address, address),
     );
@@ -92,7 +92,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       { about: name },
     );
   });
-  return [...wrong, ...unlearnt];
+  return [...wrong, ...unknownNames];
 }
 
 /** Refuses a master that serves at a different address than the declared one, which may be an SSH address or a typo. */

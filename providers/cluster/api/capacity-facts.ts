@@ -16,7 +16,7 @@ import {
 } from "./volumes.ts";
 
 /** CPU in cores, and memory in bytes. */
-export interface Amounts {
+export interface ResourceAmounts {
   readonly cpu: number;
   readonly memory: number;
 }
@@ -37,7 +37,7 @@ export interface CapacityNode {
   readonly labels: Labels;
   readonly taints: readonly Taint[];
   /** The Node's allocatable resources. */
-  readonly offers: Amounts & { readonly pods: number };
+  readonly offers: ResourceAmounts & { readonly pods: number };
   /** The Node is Ready and schedulable. */
   readonly takesPods: boolean;
 }
@@ -57,7 +57,7 @@ export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owne
   /** The scheduler has marked the pod as Unschedulable. */
   readonly unplaceable: boolean;
   /** The pod's resource requests. */
-  readonly asks: Amounts;
+  readonly asks: ResourceAmounts;
   /** For example `80/TCP`. */
   readonly hostPorts: readonly string[];
   readonly selector: Labels;
@@ -116,7 +116,7 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
     name: row.get("name") ?? "",
     labels: parseLabelFields(row),
     taints: fieldWords(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
-    offers: { cpu: quantityOf(cpu), memory: quantityOf(memory), pods: quantityOf(pods) },
+    offers: { cpu: parseQuantity(cpu), memory: parseQuantity(memory), pods: parseQuantity(pods) },
     takesPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
   };
 }
@@ -124,10 +124,10 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
 function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
   const [identity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
   // Init containers run one at a time, before the other containers, so their requests are not added up.
-  const asked = (at: number): number =>
+  const totalRequest = (index: number): number =>
     Math.max(
-      sumOf(fieldWords(row, "ask"), (words) => quantityOf(words[at])),
-      ...fieldWords(row, "first").map((words) => quantityOf(words[at])),
+      sumOf(fieldWords(row, "ask"), (words) => parseQuantity(words[index])),
+      ...fieldWords(row, "first").map((words) => parseQuantity(words[index])),
     );
   return {
     ...identity,
@@ -140,7 +140,7 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
     ending: Boolean(row.get("ending")),
     ready: hasCondition(row, "Ready True "),
     unplaceable: hasCondition(row, "PodScheduled False Unschedulable"),
-    asks: { cpu: asked(0), memory: asked(1) },
+    asks: { cpu: totalRequest(0), memory: totalRequest(1) },
     hostPorts: fieldWords(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
     selector: parseLabelFields(row, "select"),
     near: parseNodeTerms(row),
@@ -160,7 +160,7 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
 }
 
 /** Parses a Kubernetes quantity such as `100m`, `128Mi` or `1e3`. Returns 0 for any other text. */
-export function quantityOf(text = ""): number {
+export function parseQuantity(text = ""): number {
   const [, number, unit = "", binary] =
     /^(\d{1,20}(?:\.\d{0,9})?(?:[eE][+-]?\d{1,2})?)(?:([numkKMGTPE])(i)?)?$/.exec(text) ?? [];
   const power = unit === "" ? 0 : "num KMGTPE".indexOf(unit === "k" ? "K" : unit) - 3;

@@ -16,19 +16,21 @@ const requests = (name: string): string => within(".resources .requests", field(
 
 const hostPorts = each(".ports", `{{if .hostPort}}${field("port", word(".hostPort"), word(".protocol"))}{{end}}`);
 
-const required = ".requiredDuringSchedulingIgnoredDuringExecution";
+const requiredRules = ".requiredDuringSchedulingIgnoredDuringExecution";
 
-const nodeAffinity = within(`.affinity .nodeAffinity ${required}`, nodeTermsTemplate);
+const nodeAffinity = within(`.affinity .nodeAffinity ${requiredRules}`, nodeTermsTemplate);
 
-const apart = (...words: readonly string[]): string => field("apart", "{{$n}}", word("$term.topologyKey"), ...words);
+const antiAffinityField = (...words: readonly string[]): string =>
+  field("apart", "{{$n}}", word("$term.topologyKey"), ...words);
 
 const antiAffinity = within(
   ".affinity .podAntiAffinity",
   each(
-    `$n, $term := ${required}`,
+    `$n, $term := ${requiredRules}`,
     within(
       "$term.labelSelector",
-      pairs(".matchLabels", (key, value) => apart(key, "In", value)) + each(".matchExpressions", apart(requirement)),
+      pairs(".matchLabels", (key, value) => antiAffinityField(key, "In", value)) +
+        each(".matchExpressions", antiAffinityField(requirement)),
     ),
   ),
 );
@@ -90,7 +92,7 @@ const objectResources = objectKinds.map(({ resource }) => resource).join(",");
 const objectsSeconds = 2 * allPodsSeconds + 30;
 
 /** The timeout for the whole of `capacityProbe`. */
-export const roomProbeSeconds = objectsSeconds + allPodsSeconds + 30;
+export const capacityProbeSeconds = objectsSeconds + allPodsSeconds + 30;
 
 /** Lists all Nodes, volumes, Services and controllers, and all pods that have not finished. */
 export const capacityProbe = (): string =>
@@ -100,10 +102,10 @@ checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namesp
 checked pods pods --all-namespaces`);
 
 /** With more namespaces than this, one query lists the pods of all namespaces. */
-const mostNamespaces = 4;
+const maxSeparateNamespaces = 4;
 
 /** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */
 export const workloadProbe = (namespaces: readonly string[]): string =>
   withFramedOutput(`${clusterShell}
 ${podsShell}
-${namespaces.length > mostNamespaces ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);
+${namespaces.length > maxSeparateNamespaces ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);

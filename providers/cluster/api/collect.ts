@@ -2,7 +2,7 @@
 import type { Unknown } from "../../formats/facts.ts";
 import { type RemoteHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { type CapacityFacts, parseCapacityFacts } from "./capacity-facts.ts";
-import { allPodsSeconds, capacityProbe, roomProbeSeconds, workloadProbe } from "./capacity-probe.ts";
+import { allPodsSeconds, capacityProbe, capacityProbeSeconds, workloadProbe } from "./capacity-probe.ts";
 import { type EgressFacts, egressProbe, parseEgress } from "./egress.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
 import { type StorageFacts, parseServerAddresses, parseVolumes, serverProbe, volumeProbe } from "./storage.ts";
@@ -13,12 +13,15 @@ export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
 const queryOptions = (what: string) => ({ what, deadline: 200, limit: 2 ** 26 });
 
 /** @param capacity if given, it supplies the PersistentVolumes and the volumes that pods declare directly */
-export async function probeStorage(host: RemoteHost, room: CapacityFacts | undefined): Promise<StorageFacts | Unknown> {
+export async function probeStorage(
+  host: RemoteHost,
+  capacity: CapacityFacts | undefined,
+): Promise<StorageFacts | Unknown> {
   const volumes =
-    room?.volumes ??
+    capacity?.volumes ??
     (await queryOrUnknown(host, volumeProbe(), queryOptions("asking for the cluster's volumes"), parseVolumes));
   if ("unknown" in volumes) return volumes;
-  const script = serverProbe([...volumes, ...(room?.pods ?? []).map((pod) => pod.volumes)]);
+  const script = serverProbe([...volumes, ...(capacity?.pods ?? []).map((pod) => pod.volumes)]);
   if (script === undefined) return { volumes, endpoints: new Map(), resolved: new Map() };
   const options = queryOptions("asking for the addresses of storage servers");
   const addresses = await queryOrUnknown(host, script, options, parseServerAddresses);
@@ -29,18 +32,18 @@ export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
   queryOrUnknown(host, egressProbe(), queryOptions("asking for the egress IPs"), parseEgress);
 
 /** The output limit, in bytes of base64. It is enough for 100,000 pods. */
-const largestRoomAnswer = 2 ** 27;
+const maxCapacityBytes = 2 ** 27;
 
-const askForRows = (host: RemoteHost, script: string, deadline: number): Promise<CapacityFacts | Unknown> =>
+const queryCapacityRows = (host: RemoteHost, script: string, deadline: number): Promise<CapacityFacts | Unknown> =>
   queryOrUnknown(
     host,
     script,
-    { what: "asking what pods want", deadline, limit: largestRoomAnswer },
+    { what: "asking what pods want", deadline, limit: maxCapacityBytes },
     parseCapacityFacts,
   );
 
-export const askForRoom = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
-  askForRows(host, capacityProbe(), roomProbeSeconds);
+export const probeCapacity = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
+  queryCapacityRows(host, capacityProbe(), capacityProbeSeconds);
 
-export const askForWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
-  askForRows(host, workloadProbe(namespaces), allPodsSeconds + 30);
+export const probeWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
+  queryCapacityRows(host, workloadProbe(namespaces), allPodsSeconds + 30);

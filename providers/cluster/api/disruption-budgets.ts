@@ -48,7 +48,7 @@ export interface PdbFacts {
 }
 
 /** The size limit of the probe's output, in bytes. A PDB takes about 2 KiB as JSON. */
-export const largestAnswer = 32 * 1024 * 1024;
+export const maxPdbOutputBytes = 32 * 1024 * 1024;
 
 const { word, field, within, objectName, conditions } = rowTemplate;
 
@@ -62,7 +62,7 @@ const jobRow = within(".metadata", objectName) + conditions;
  * Lists all PDBs, the labels of the pods on these nodes, and all Jobs if `jobs` is set.
  * @param names the Node name of each host whose Node has a different name
  */
-export const budgetProbe = (
+export const pdbProbe = (
   nodes: readonly string[],
   jobs = false,
   names: Readonly<Record<string, string>> = {},
@@ -78,21 +78,26 @@ const selectorSchema = z.object({
   matchLabels: z.record(z.string(), z.string()).nullish(),
   matchExpressions: listOrEmpty(requirementSchema),
 });
-const amount = z.union([z.number(), z.string()]).nullish();
+const amountSchema = z.union([z.number(), z.string()]).nullish();
 /** Until the controller has written the status, no pod may be evicted. */
-const count = z.int().nonnegative().default(0);
+const countSchema = z.int().nonnegative().default(0);
 
 const pdbSchema = z.object({
   apiVersion: z.string().optional(),
   metadata: z.object({ namespace: z.string(), name: z.string() }),
-  spec: z.object({ minAvailable: amount, maxUnavailable: amount, selector: selectorSchema.nullish() }),
+  spec: z.object({ minAvailable: amountSchema, maxUnavailable: amountSchema, selector: selectorSchema.nullish() }),
   status: z
-    .object({ disruptionsAllowed: count, currentHealthy: count, desiredHealthy: count, expectedPods: count })
+    .object({
+      disruptionsAllowed: countSchema,
+      currentHealthy: countSchema,
+      desiredHealthy: countSchema,
+      expectedPods: countSchema,
+    })
     .prefault({}),
 });
 
-/** Parses the output of `budgetProbe`. It returns all facts or none, since an overlooked PDB would block the drain. */
-export function budgetFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
+/** Parses the output of `pdbProbe`. It returns all facts or none, since an overlooked PDB would block the drain. */
+export function parsePdbFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
   const parts = parseFramedOutput(stdout);
   const list = parseJsonPart(parts.get("budgets"), z.object({ items: z.array(pdbSchema) }));
   if ("unknown" in list) return { unknown: `budgets: ${list.unknown}` };

@@ -15,7 +15,7 @@ exit "$code"
 `;
 
 /** Deletes each pod only if it is on the node, finished, and has the same UID. 3.11's `oc` has no conditional delete. */
-export const deletionScript = (
+export const deletePodsScript = (
   node: string,
   namespace: string,
   pods: readonly { readonly name: string; readonly uid: string }[],

@@ -34,7 +34,9 @@ sdn() { answer=$(o get "$@" 2>&1); code=$?
   printf '%s\\n' "$answer"; return $code; }
 checked egress sdn hostsubnets,netnamespaces -o json`);
 
-const validAddresses = listOrEmpty(z.string()).transform((all) => all.filter((one) => egressAddressForm.test(one)));
+const validAddresses = listOrEmpty(z.string()).transform((all) =>
+  all.filter((address) => egressAddressPattern.test(address)),
+);
 
 const itemSchema = z.object({
   kind: z.enum(["HostSubnet", "NetNamespace"]),
@@ -60,16 +62,16 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
 }
 
 /** An IP address or a CIDR. */
-export const egressAddressForm = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
+export const egressAddressPattern = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
 
-const addressesSchema = z.array(z.string().regex(egressAddressForm)).readonly();
+const addressesSchema = z.array(z.string().regex(egressAddressPattern)).readonly();
 
 export const hostEgressSchema = z.object({ egressIPs: addressesSchema, egressCIDRs: addressesSchema });
 
 export type HostEgress = z.infer<typeof hostEgressSchema>;
 
 /** Returns the `oc` arguments that replace these fields of a HostSubnet. */
-export const patchSubnetWords = (node: string, fields: Partial<HostEgress>): string[] => [
+export const patchSubnetArgs = (node: string, fields: Partial<HostEgress>): string[] => [
   "patch",
   "hostsubnet",
   node,

@@ -7,7 +7,7 @@ import { ocExports } from "./oc-environment.ts";
  * Deletes the API server's lease in etcd. The exit status may be lost, so success is read from the count that `del`
  * prints.
  */
-export const leaseScript = (member: string, address: string): string =>
+export const deleteLeaseScript = (member: string, address: string): string =>
   `${etcdShell(member)}
 said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
 printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
@@ -16,7 +16,7 @@ printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n
  * Removes the address from the Endpoints, unless it is the only one. It runs on another master. Once the lease is gone,
  * the other API servers remove the address too and may be faster, so the script checks again if its patch fails.
  */
-export const endpointScript = (address: string): string =>
+export const removeEndpointScript = (address: string): string =>
   `${ocExports}
 ${sh`ip=${address}`}
 o() { timeout 10 oc --request-timeout=8s -n default "$@"; }

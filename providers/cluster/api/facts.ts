@@ -3,8 +3,8 @@ import { z } from "zod";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { parseFramedOutput } from "../host/framed-output.ts";
 import { listOrEmpty, parseJsonPart, stringOrEmpty } from "./json.ts";
-import { type Leases, leasesFrom } from "./leases.ts";
-import { type NodeMarks, readNodeMarks } from "./node-labels.ts";
+import { type Leases, parseLeases } from "./leases.ts";
+import { type NodeMarks, parseNodeMarks } from "./node-labels.ts";
 import { fieldWords, hasCondition, parsePodIdentity, parseRowsPart } from "./rows.ts";
 
 export interface PodFacts {
@@ -64,18 +64,18 @@ const subsetSchema = z.object({
 const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(subsetSchema) });
 
 /** Parses the output of `clusterProbe`. @param required the parts that are reported as unknown if they are missing */
-export function clusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
+export function parseClusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = parseFramedOutput(stdout);
   const unknown: string[] = [];
-  const known = <T extends object>(name: string, result: T | Unknown): T | undefined => {
+  const valueOrReport = <T extends object>(name: string, result: T | Unknown): T | undefined => {
     if (!("unknown" in result)) return result;
     if (parts.has(name)) unknown.push(`${name}: ${result.unknown}`);
     return undefined;
   };
-  const nodes = known("nodes", parseRowsPart(parts.get("nodes"), nodeOfRow)) ?? [];
-  const subsets = known("endpoints", parseJsonPart(parts.get("endpoints"), endpointsSchema))?.subsets ?? [];
+  const nodes = valueOrReport("nodes", parseRowsPart(parts.get("nodes"), parseClusterNode)) ?? [];
+  const subsets = valueOrReport("endpoints", parseJsonPart(parts.get("endpoints"), endpointsSchema))?.subsets ?? [];
   const pods = [...parts].flatMap(([name, part]) => {
-    const list = name.startsWith("pods:") ? known(name, parseRowsPart(part, podOfRow)) : undefined;
+    const list = name.startsWith("pods:") ? valueOrReport(name, parseRowsPart(part, parsePodFacts)) : undefined;
     return list === undefined ? [] : [[name.slice("pods:".length), list] as const];
   });
   return {
@@ -84,13 +84,13 @@ export function clusterFacts(stdout: string, required: readonly string[] = ["nod
       addresses: subsets.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
       ports: Object.fromEntries(subsets.flatMap(({ ports }) => ports.map(({ name, port }) => [name, port]))),
     },
-    controllers: leasesFrom(parts),
+    controllers: parseLeases(parts),
     pods: Object.fromEntries(pods),
     unknown: [...unknown, ...required.filter((name) => !parts.has(name)).map((name) => `${name}: no answer`)],
   };
 }
 
-function nodeOfRow(row: URLSearchParams): ClusterNode {
+function parseClusterNode(row: URLSearchParams): ClusterNode {
   const [addresses, machine, returned] = [fieldWords(row, "address"), row.get("machine"), row.get("returned")];
   return {
     name: row.get("name") ?? "",
@@ -101,12 +101,12 @@ function nodeOfRow(row: URLSearchParams): ClusterNode {
     created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
     addresses: addresses.flatMap((words) => words.slice(1)).filter(Boolean),
     ...(machine ? { machine } : {}),
-    marks: readNodeMarks(row),
+    marks: parseNodeMarks(row),
     ...(returned ? { returned } : {}),
   };
 }
 
-const podOfRow = (row: URLSearchParams): PodFacts => ({
+const parsePodFacts = (row: URLSearchParams): PodFacts => ({
   ...parsePodIdentity(row),
   uid: row.get("uid") ?? "",
   mirror: Boolean(row.get("mirror")),
@@ -118,7 +118,7 @@ const podOfRow = (row: URLSearchParams): PodFacts => ({
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
   `${pod.namespace}/${pod.owner}/${pod.controller}`;
 
-export interface ClusterBefore {
+export interface InitialClusterState {
   /** Whether each Node was Ready. Undefined until the Nodes have been listed once. */
   readonly nodes?: Readonly<Record<string, boolean>>;
   /** The pods on each leaving host. */
@@ -126,7 +126,7 @@ export interface ClusterBefore {
 }
 
 /** Adds the facts that are still missing. Facts that were recorded earlier are never overwritten. */
-export function withFirstSeen(before: ClusterBefore, cluster: ClusterFacts | Unreachable): ClusterBefore {
+export function withFirstSeen(before: InitialClusterState, cluster: ClusterFacts | Unreachable): InitialClusterState {
   if ("unreachable" in cluster) return before;
   const readiness =
     cluster.nodes.length === 0 ? undefined : cluster.nodes.map(({ name, ready }) => [name, ready] as const);

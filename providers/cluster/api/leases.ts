@@ -15,7 +15,7 @@ export type Leases = Readonly<Record<string, string>>;
 const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 
 /** A lease this many seconds older than the newest was left behind by an upgrade. A lease in use lasts 15 s. */
-const abandonedAfter = 300;
+const abandonedAfterSeconds = 300;
 
 export interface Renewal {
   readonly holder: string;
@@ -33,8 +33,8 @@ export const leaseListSchema = z.object({
   items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: recordSchema.prefault({}) })),
 });
 
-/** Parses the output of `askLeases`. The result is empty if that is incomplete, since a held lease would look free. */
-export function renewalsIn(parts: ReadonlyMap<string, OutputPart>): Renewals {
+/** Parses the output of `leaseQueriesShell`. The result is empty if that is incomplete, since a held lease would look free. */
+export function parseRenewals(parts: ReadonlyMap<string, OutputPart>): Renewals {
   const annotated = parseRowsPart(parts.get("leaders"), (row) => ({
     metadata: { name: row.get("name") ?? "" },
     spec: parseJsonAs(row.get("leader") ?? "", recordSchema),
@@ -48,8 +48,8 @@ export function renewalsIn(parts: ReadonlyMap<string, OutputPart>): Renewals {
     return { name, holder: holderHost(holderIdentity), renewed, at: Date.parse(renewed) / 1000 || undefined };
   });
   const held = parsed.filter(({ name, holder }) => leaseNames.includes(name) && holder !== "");
-  const last = Math.max(...held.map(({ at = 0 }) => at));
-  const used = held.filter(({ at = last }) => last - at < abandonedAfter);
+  const newest = Math.max(...held.map(({ at = 0 }) => at));
+  const used = held.filter(({ at = newest }) => newest - at < abandonedAfterSeconds);
   return Object.fromEntries(
     leaseNames.flatMap((name) => {
       const [latest] = used.filter((lease) => lease.name === name).toSorted((a, b) => (b.at ?? 0) - (a.at ?? 0));
@@ -58,16 +58,16 @@ export function renewalsIn(parts: ReadonlyMap<string, OutputPart>): Renewals {
   );
 }
 
-export const leasesFrom = (parts: ReadonlyMap<string, OutputPart>): Leases =>
-  Object.fromEntries(Object.entries(renewalsIn(parts)).map(([name, { holder }]) => [name, holder]));
+export const parseLeases = (parts: ReadonlyMap<string, OutputPart>): Leases =>
+  Object.fromEntries(Object.entries(parseRenewals(parts)).map(([name, { holder }]) => [name, holder]));
 
-const uuid = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+const uuidSuffix = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /** The form in Red Hat's guide: `master-<host>-<address>-<8 characters>`. */
-const guideHolder = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
+const guideHolderPattern = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
 
 /** Extracts the host name from a holder's identity, which is a bare name, `host_uuid`, or the form above. */
 const holderHost = (identity: string): string =>
-  escapeControls(identity.trim().replace(uuid, "").replace(guideHolder, "$1"));
+  escapeControls(identity.trim().replace(uuidSuffix, "").replace(guideHolderPattern, "$1"));
 
 /** Describes the host and its leases for a message. Returns undefined only if other hosts are known to hold all leases. */
 export function describeRemainingLeader(leases: Leases, host: string): string | undefined {
@@ -96,15 +96,15 @@ interface WatchedLease {
 export type WatchedLeases = Readonly<Record<string, WatchedLease>>;
 
 /** A holder renews its lease every 2 s, and exits if it could not do so for this many seconds. */
-const renewalDue = 10;
+const renewDeadlineSeconds = 10;
 
 /** @param at when the current renewals were received, in seconds by the local clock */
-export function watchLeases(before: WatchedLeases, now: Renewals, at: number): WatchedLeases {
+export function watchLeases(before: WatchedLeases, current: Renewals, at: number): WatchedLeases {
   // A result without any lease may come from a failed query, so it does not replace what was seen before.
-  if (Object.keys(now).length === 0) return before;
+  if (Object.keys(current).length === 0) return before;
   return Object.fromEntries(
-    Object.keys({ ...before, ...now }).map((name): [string, WatchedLease] => {
-      const { holder = "", renewed = "" } = now[name] ?? {};
+    Object.keys({ ...before, ...current }).map((name): [string, WatchedLease] => {
+      const { holder = "", renewed = "" } = current[name] ?? {};
       const old = before[name];
       if (old?.holder === holder && old.renewed === renewed) return [name, old];
       return [name, { holder, renewed, since: at, moved: old !== undefined }];
@@ -117,7 +117,7 @@ export function unrenewedLeases(leases: WatchedLeases, at: number): string[] {
   if (Object.keys(leases).length === 0) return ["who leads the controllers cannot be asked"];
   return Object.entries(leases).flatMap(([name, { holder, since, moved }]) => {
     if (holder === "") return [`nobody holds the lease ${name}`];
-    if (moved && at - since <= renewalDue) return [];
+    if (moved && at - since <= renewDeadlineSeconds) return [];
     return [`the lease ${name} is with ${holder}, which did not renew it for ${Math.round(at - since)} s`];
   });
 }

@@ -4,15 +4,15 @@ import { fieldWords } from "./rows.ts";
 
 const keyPattern = String.raw`[A-Za-z0-9][\w./-]{0,316}`;
 const valuePattern = String.raw`[\w.-]{0,63}`;
-const labelForm = new RegExp(`^${keyPattern}=${valuePattern}$`);
-const taintForm = new RegExp(`^${keyPattern}=${valuePattern}:(?:NoSchedule|PreferNoSchedule|NoExecute)$`);
+const labelPattern = new RegExp(`^${keyPattern}=${valuePattern}$`);
+const taintPattern = new RegExp(`^${keyPattern}=${valuePattern}:(?:NoSchedule|PreferNoSchedule|NoExecute)$`);
 /** The cluster adds and removes these taints itself. */
-const ownTaint = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
+const automaticTaint = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
 
 /** Labels and taints in the syntax of `oc`: `key=value` and `key=value:effect`. */
 export const nodeMarksSchema = z.object({
-  labels: z.array(z.string().regex(labelForm)).readonly(),
-  taints: z.array(z.string().regex(taintForm)).readonly(),
+  labels: z.array(z.string().regex(labelPattern)).readonly(),
+  taints: z.array(z.string().regex(taintPattern)).readonly(),
 });
 
 export type NodeMarks = z.infer<typeof nodeMarksSchema>;
@@ -21,12 +21,12 @@ export type NodeMarks = z.infer<typeof nodeMarksSchema>;
 export const returnedAnnotation = "openshift-masters/returned";
 
 /** Reads the labels and taints of a `nodeBaseRow`. */
-export const readNodeMarks = (row: URLSearchParams): NodeMarks => ({
+export const parseNodeMarks = (row: URLSearchParams): NodeMarks => ({
   labels: fieldWords(row, "label")
     .map((words) => words.join("="))
-    .filter((label) => labelForm.test(label))
+    .filter((label) => labelPattern.test(label))
     .toSorted(),
   taints: fieldWords(row, "taint")
     .map(([key = "", value = "", effect = ""]) => `${key}=${value}:${effect}`)
-    .filter((taint) => taintForm.test(taint) && !ownTaint.test(taint)),
+    .filter((taint) => taintPattern.test(taint) && !automaticTaint.test(taint)),
 });

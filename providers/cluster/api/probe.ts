@@ -1,6 +1,6 @@
 /** The scripts that query Nodes, API endpoints, controller leases and the pods of leaving hosts. */
 import { quote } from "../../formats/text/quote.ts";
-import { withFramedOutput, sideBySide } from "../host/framed-output.ts";
+import { withFramedOutput, inParallelShell } from "../host/framed-output.ts";
 import { printEmptyList } from "./json.ts";
 import { returnedAnnotation } from "./node-labels.ts";
 import { clusterShell } from "./oc-environment.ts";
@@ -19,16 +19,16 @@ export const leasesShell = `get_leases() {
   groups=$(cat "$HOME"/.kube/cache/discovery/*/servergroups.json 2>/dev/null) || groups=$(o get --raw /apis) || return
   case $groups in *'"coordination.k8s.io"'*) o get leases "$@" ;; *) ${printEmptyList} ;; esac; }`;
 
-/** Queries the controllers' leases, both as annotations and as Lease objects. `renewalsIn` parses the output. */
-export const askLeases = `${leasesShell}
+/** Queries the controllers' leases, both as annotations and as Lease objects. `parseRenewals` parses the output. */
+export const leaseQueriesShell = `${leasesShell}
 checked leaders o get configmaps,endpoints -n kube-system -o ${rowsFormat(leaderRow)}
 checked leases get_leases -n kube-system -o json`;
 
 /** Queries only the controllers' leases, which is cheap enough to do every second. */
-export const leasesProbe = (): string => withFramedOutput(`${clusterShell}\n${askLeases}`);
+export const leasesProbe = (): string => withFramedOutput(`${clusterShell}\n${leaseQueriesShell}`);
 
 /** With more Nodes than this, all pods are listed in one query and split by Node on the host. */
-const mostAskedSingly = 4;
+const maxSeparateNodes = 4;
 
 /** Prints a part `pods:<host>` for each host. @param names the Node name of each host whose Node has a different name */
 export function podsOfNodesShell(
@@ -36,9 +36,9 @@ export function podsOfNodesShell(
   names: Readonly<Record<string, string>>,
   row: string,
 ): string {
-  const parts = (ask: (node: string) => string): string =>
-    hosts.map((host) => `checked ${quote(`pods:${host}`)} ${ask(names[host] ?? host)}`).join("\n");
-  if (hosts.length <= mostAskedSingly)
+  const parts = (command: (node: string) => string): string =>
+    hosts.map((host) => `checked ${quote(`pods:${host}`)} ${command(names[host] ?? host)}`).join("\n");
+  if (hosts.length <= maxSeparateNodes)
     return parts(
       (node) => `o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${node}`)} -o ${rowsFormat(row)}`,
     );
@@ -79,7 +79,7 @@ const endpointsPart = "checked endpoints o get endpoints kubernetes -n default -
  */
 export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
   withFramedOutput(
-    `${clusterShell}\n${sideBySide(`${nodesPart}\n${endpointsPart}`, `${askLeases}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
+    `${clusterShell}\n${inParallelShell(`${nodesPart}\n${endpointsPart}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
   );
 
 /** The next three probes are single parts of `clusterProbe`, for steps that verify their own effect. */

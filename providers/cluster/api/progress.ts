@@ -2,12 +2,12 @@
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { parseJsonPart } from "./json.ts";
-import { type Renewals, leaseListSchema, renewalsIn } from "./leases.ts";
+import { type Renewals, leaseListSchema, parseRenewals } from "./leases.ts";
 import { clusterShell } from "./oc-environment.ts";
-import { askLeases, leasesShell } from "./probe.ts";
+import { leaseQueriesShell, leasesShell } from "./probe.ts";
 import { parsePodIdentity, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
-export interface NodeBeat {
+export interface NodeHeartbeat {
   /** The Node's name in the cluster, which may differ from the name in the configuration. */
   readonly name: string;
   readonly ready: boolean;
@@ -28,8 +28,8 @@ export interface PendingPod {
   readonly reason: string;
 }
 
-export interface ProofFacts {
-  readonly nodes: readonly NodeBeat[];
+export interface VerificationFacts {
+  readonly nodes: readonly NodeHeartbeat[];
   readonly leases: Renewals;
   readonly pending: readonly PendingPod[];
   /** One line for each query that failed. */
@@ -51,21 +51,21 @@ const pendingRow =
   within(".status", each(".containerStatuses", within(".state .waiting .reason", field("waiting", word(".")))));
 
 /** The API server filters the Pending pods. Releases after 3.11 store a Node's heartbeat in a Lease. */
-export const proofProbe = (): string =>
+export const verificationProbe = (): string =>
   withFramedOutput(`${clusterShell}
 checked nodes o get nodes -o ${rowsFormat(nodeRow)}
 ${leasesShell}
 checked beats get_leases -n kube-node-lease -o json
 checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${rowsFormat(pendingRow)}
-${askLeases}`);
+${leaseQueriesShell}`);
 
-export function proofFacts(stdout: string): ProofFacts {
+export function parseVerificationFacts(stdout: string): VerificationFacts {
   const parts = parseFramedOutput(stdout);
-  const beats = parseJsonPart(parts.get("beats"), leaseListSchema);
+  const nodeLeases = parseJsonPart(parts.get("beats"), leaseListSchema);
   const renewTimes = new Map(
-    "unknown" in beats ? [] : beats.items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]),
+    "unknown" in nodeLeases ? [] : nodeLeases.items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]),
   );
-  const nodes = parseRowsPart(parts.get("nodes"), (row): NodeBeat => {
+  const nodes = parseRowsPart(parts.get("nodes"), (row): NodeHeartbeat => {
     const name = row.get("name") ?? "";
     const times = [row.get("lastHeartbeatTime"), renewTimes.get(name)].map((time) => Date.parse(time ?? "") || 0);
     return {
@@ -82,7 +82,7 @@ export function proofFacts(stdout: string): ProofFacts {
   });
   return {
     nodes: "unknown" in nodes ? [] : nodes,
-    leases: renewalsIn(parts),
+    leases: parseRenewals(parts),
     pending: "unknown" in pending ? [] : pending,
     unknown: Object.entries({ nodes, pending }).flatMap(([name, list]) =>
       "unknown" in list ? [`${name}: ${list.unknown}`] : [],

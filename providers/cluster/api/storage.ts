@@ -34,12 +34,12 @@ const endpointsRow =
   each(".subsets", [".addresses", ".notReadyAddresses"].map((list) => each(list, field("ip", word(".ip")))).join(""));
 
 /** Each DNS lookup may take two seconds if a name server is down. */
-const mostNames = 25;
+const maxLookups = 25;
 
 /** Returns undefined if there is no server name to resolve and no GlusterFS volume. */
 export function serverProbe(sources: readonly RemoteSources[]): string | undefined {
   const hosts = new Set(sources.flatMap(({ servers }) => servers.map(({ host }) => host)));
-  const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, mostNames);
+  const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, maxLookups);
   const hasGluster = sources.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
   if (names.length === 0 && !hasGluster) return undefined;
   return withFramedOutput(`${clusterShell}
@@ -55,7 +55,7 @@ export function parseServerAddresses(stdout: string): ServerAddresses | Unknown 
   if ("unknown" in rows) return rows;
   const addressesByName = (part: string): Map<string, string[]> => {
     const addresses = new Map<string, string[]>();
-    for (const row of rows(part, (same) => same)) {
+    for (const row of rows(part, (row) => row)) {
       const name = row.get("name") ?? "";
       addresses.set(name, [...new Set([...(addresses.get(name) ?? []), ...row.getAll("ip")])]);
     }

@@ -1,6 +1,6 @@
 /** PersistentVolumes and the volumes of pods: where their data is stored. */
 import { z } from "zod";
-import { addressOfInput } from "../../formats/addresses.ts";
+import { stripSchemeAndPort } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Labels, type Requirement, meetsRequirement, requirementSchema } from "./disruption-budgets.ts";
 import { parseJsonAs } from "./json.ts";
@@ -123,8 +123,13 @@ export const meetsNodeTerms = (terms: NodeTerms, node: { readonly name: string; 
 
 /** @param namespace the namespace of the GlusterFS Endpoints, unless the volume specifies another */
 const parseRemoteSources = (row: URLSearchParams, namespace: string): RemoteSources => ({
-  servers: fieldWords(row, "server").map(([protocol = "", host = ""]) => ({ protocol, host: addressOfInput(host) })),
-  glusterEndpoints: fieldWords(row, "gluster").map(([own = "", name = ""]) => `${own || namespace}/${name}`),
+  servers: fieldWords(row, "server").map(([protocol = "", host = ""]) => ({
+    protocol,
+    host: stripSchemeAndPort(host),
+  })),
+  glusterEndpoints: fieldWords(row, "gluster").map(
+    ([ownNamespace = "", name = ""]) => `${ownNamespace || namespace}/${name}`,
+  ),
 });
 
 /** The API refuses `..`, so only `.` and extra slashes have to be removed. */

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { type ArchiveEntry, serialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
-import { largestTree } from "../master/ca-shell.ts";
-import type { AuthorityFacts } from "../master/facts.ts";
+import { maxCaBytes } from "../master/ca-shell.ts";
+import type { CaFacts } from "../master/facts.ts";
 
 export type CaName = "openshift" | "etcd";
 
@@ -13,7 +13,7 @@ export type ManifestEntry = Pick<ArchiveEntry, "path" | "type" | "size"> & {
   readonly target?: string | undefined;
 };
 
-export interface AuthorityPlace extends AuthorityFacts {
+export interface ArchivedCaFiles extends CaFacts {
   /** The archive entries to extract for this CA, including the targets of its hard links. */
   readonly members: readonly string[];
 }
@@ -28,18 +28,18 @@ export interface ArchivedCa {
   readonly takenAt: string;
   /** The hash and size of the file on disk. Set only if the archive is encrypted. */
   readonly stored?: { readonly sha256: string; readonly bytes: number };
-  readonly places: readonly AuthorityPlace[];
+  readonly places: readonly ArchivedCaFiles[];
   /** The folders of other CAs in the archive, such as the CA for logging. */
   readonly signers?: readonly string[];
 }
 
-const hex64 = /^[0-9a-f]{64}$/;
+const sha256Pattern = /^[0-9a-f]{64}$/;
 
 /** @param serials the content of each CA serial file, keyed by its path in the archive */
-export function authorityPlaces(
+export function findArchivedCas(
   entries: readonly ManifestEntry[],
   serials: Readonly<Record<string, string>>,
-): readonly AuthorityPlace[] {
+): readonly ArchivedCaFiles[] {
   const index = new Map(withoutSelfLinks(entries).map((entry) => [entry.path, entry]));
   return serialFiles.flatMap((path) => {
     if (!index.has(path)) return [];
@@ -47,7 +47,9 @@ export function authorityPlaces(
     const isOpenShift = path.endsWith("/ca.serial.txt");
     const folder = parentOf(path);
     const certificate = contentHash(index, `${folder}/ca.crt`);
-    const tree = isOpenShift ? { digest: contentHash(index, path), members: [path] } : treeOf(index, parentOf(folder));
+    const tree = isOpenShift
+      ? { digest: contentHash(index, path), members: [path] }
+      : digestTree(index, parentOf(folder));
     return [
       {
         path: `/${path}`,
@@ -62,26 +64,28 @@ export function authorityPlaces(
 
 const parentOf = (path: string): string => path.replace(/\/[^/]*$/, "");
 
-type Index = ReadonlyMap<string, ManifestEntry>;
+type EntryIndex = ReadonlyMap<string, ManifestEntry>;
 
 /** Returns a file's hash, following hard links. Returns an empty string if the manifest has no hash for the file. */
-function contentHash(index: Index, path: string, depth = 0): string {
+function contentHash(index: EntryIndex, path: string, depth = 0): string {
   const entry = index.get(path);
   if (entry === undefined || depth > 4) return "";
   const listedHash = entry.sha256 ?? "";
-  if (hex64.test(listedHash) && (entry.type === "file" || entry.type === "link")) return listedHash;
+  if (sha256Pattern.test(listedHash) && (entry.type === "file" || entry.type === "link")) return listedHash;
   return entry.type === "link" ? contentHash(index, entry.target ?? "", depth + 1) : "";
 }
 
 /** Computes the same digest as the shell function `tree` in ca-shell.ts, and lists the archive entries it covers. */
-function treeOf(index: Index, root: string): { digest: string; members: string[] } {
+function digestTree(index: EntryIndex, root: string): { digest: string; members: string[] } {
   const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => index.has(path));
-  const inside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
-  const entries = [...index.values()].filter((entry) => inside(entry.path));
-  const outside = entries.flatMap(({ type, target = "" }) => (type === "link" && !inside(target) ? [target] : []));
-  const members = [...folders, ...new Set(outside)];
+  const isInside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
+  const entries = [...index.values()].filter((entry) => isInside(entry.path));
+  const linkTargets = entries.flatMap(({ type, target = "" }) =>
+    type === "link" && !isInside(target) ? [target] : [],
+  );
+  const members = [...folders, ...new Set(linkTargets)];
   if (entries.some(({ type }) => !["file", "folder", "link"].includes(type))) return { digest: "links", members };
-  if (sumOf(entries, ({ size }) => size) > largestTree) return { digest: "large", members };
+  if (sumOf(entries, ({ size }) => size) > maxCaBytes) return { digest: "large", members };
   const files = entries
     .filter(({ type }) => type !== "folder")
     .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(index, path) }))

@@ -4,9 +4,9 @@ import { mapValues } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { certificateFactsOf, certificatePaths, trustedHashes } from "../master/certificates.ts";
 import type { MasterFacts } from "../master/facts.ts";
-import { mountsOf, pathsBeyond } from "../master/pod-mounts.ts";
+import { mountsOf, pathsOutside } from "../master/pod-mounts.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
-import { authorityPlaces } from "./archived-ca.ts";
+import { findArchivedCas } from "./archived-ca.ts";
 import { installedPaths, optionalSettingPaths } from "./script.ts";
 /** The possible paths of the API, controllers and etcd manifests in an archive. */
 export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pods}/${name}`);
@@ -14,13 +14,13 @@ export const hasApiManifest = (paths: readonly string[]): boolean =>
   paths.some((path) => /(?:^|\/)apiserver\.yaml$/.test(path));
 
 const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`;
-export const packagesPath = "/packages.txt";
-const absentPath = "/absent.txt";
+export const packageListPath = "/packages.txt";
+const absentListPath = "/absent.txt";
 
 /** The files that are read from an archive to decide whether a master can be restored from it. */
-export const judgedPaths: readonly string[] = [
-  ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packagesPath],
-  absentPath,
+export const inspectedArchivePaths: readonly string[] = [
+  ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packageListPath],
+  absentListPath,
   ...manifestPaths,
   ...certificatePaths,
   ...nodeServiceUnits.map(unitPath),
@@ -28,7 +28,7 @@ export const judgedPaths: readonly string[] = [
 ];
 
 /** The paths to restore. The rest of /etc/sysconfig describes the old machine's network, disks and subscription. */
-const masterOwnPaths: readonly string[] = [
+const restoredPaths: readonly string[] = [
   ...["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
   ...[...nodeServiceUnits, "docker", "docker-network", "flanneld", "iptables"].map((name) => `/etc/sysconfig/${name}`),
   // The sync pod reads the Node's name from this file.
@@ -40,7 +40,7 @@ const masterOwnPaths: readonly string[] = [
 ];
 
 /** Paths that are specific to each machine. They are not restored, even if a static pod mounts them. */
-const machineOwnPaths: readonly string[] = [
+const machineSpecificPaths: readonly string[] = [
   ...["/etc", "/var", "/var/lib", "/var/lib/origin"],
   ..."pki ssl localtime hosts hostname machine-id resolv.conf sysconfig ssh fstab passwd group shadow"
     .split(" ")
@@ -55,18 +55,21 @@ export const manifestsIn = (texts: ArchivedTexts): string[] =>
 
 export function pathsToRestore(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const archived = new Set(entries.map(({ path }) => `/${path}`));
-  const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineOwnPaths.includes(path));
-  return [...masterOwnPaths, ...pathsBeyond(masterOwnPaths, mounted)].filter((path) => archived.has(path));
+  const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineSpecificPaths.includes(path));
+  return [...restoredPaths, ...pathsOutside(restoredPaths, mounted)].filter((path) => archived.has(path));
 }
 
 /** Lists the settings that the backup neither saved nor recorded as absent, so the old machine may have had them. */
 export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
-  const known = new Set([...entries.map(({ path }) => `/${path}`), ...(texts.get(absentPath)?.text.split("\n") ?? [])]);
+  const known = new Set([
+    ...entries.map(({ path }) => `/${path}`),
+    ...(texts.get(absentListPath)?.text.split("\n") ?? []),
+  ]);
   return optionalSettingPaths.filter((path) => !known.has(path));
 }
 
 /** Returns the reason why a master cannot be restored from this archive, or undefined if it can. */
-export function flawOfArchive(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string | undefined {
+export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string | undefined {
   const [unit] = nodeServiceUnits.flatMap((name) => texts.get(unitPath(name)) ?? []);
   if (unit === undefined || !entries.some(({ path }) => path === "usr/local/bin/master-restart"))
     return "lacks the node's unit or /usr/local/bin/master-restart, as all do that a release before 0.8.0 took";
@@ -74,7 +77,7 @@ export function flawOfArchive(entries: readonly ArchiveEntry[], texts: ArchivedT
 }
 
 /** Predicts the facts of an empty machine after the archive is restored, with the manifests still in disabled/. */
-export function factsOnceRestored(
+export function predictRestoredFacts(
   facts: MasterFacts,
   entries: readonly ArchiveEntry[],
   texts: ArchivedTexts,
@@ -90,7 +93,7 @@ export function factsOnceRestored(
     manifests: manifestsIn(texts),
     disabledPods: [...new Set([...facts.disabledPods, ...disabled])],
     nodeService: { active: false, enabled: false, stale: false, ...facts.nodeService, unit },
-    authority: authorityPlaces(entries, serials),
+    authority: findArchivedCas(entries, serials),
     trust: {
       openshift: trustedHashes(texts.get(masterPaths.masterCa)),
       etcd: trustedHashes(texts.get(masterPaths.etcdCa)),
@@ -100,7 +103,7 @@ export function factsOnceRestored(
 }
 
 /** For each path pattern: the service that reads those files, and how to reload it. The user runs these commands. */
-const readers: readonly [below: RegExp, advice: string][] = [
+const reloadAdvice: readonly [below: RegExp, advice: string][] = [
   [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
   [
     /^etc\/origin\/master(\/|$)/,
@@ -127,4 +130,4 @@ const readers: readonly [below: RegExp, advice: string][] = [
 
 /** Returns one line of advice for each service that reads one of these paths. */
 export const restartAdvice = (paths: readonly string[]): string[] =>
-  readers.filter(([below]) => paths.some((path) => below.test(path))).map(([, advice]) => advice);
+  reloadAdvice.filter(([pattern]) => paths.some((path) => pattern.test(path))).map(([, advice]) => advice);

@@ -2,11 +2,11 @@
  * The scripts that archive a master's files on the host (sections 5.2.1.1 and 5.2.1.2 of the vendor's guide), and the
  * parsers of their output.
  */
-import type { BackupEnding, BackupPlace } from "../../formats/backup-names.ts";
+import type { BackupExtension, BackupLocation } from "../../formats/backup-names.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { masterPaths, nodeServiceUnits, volumeFolderName } from "../paths.ts";
-import { beginShell, resumeShell, tarAttributesShell } from "./shell.ts";
+import { beginBackupShell, resumeBackupShell, tarAttributesShell } from "./shell.ts";
 
 /** The content of an archive. Entries have relative paths such as `etc/origin/…`, as in the vendor's procedure. */
 export interface ArchiveContent {
@@ -23,7 +23,9 @@ export const optionalSettingPaths: readonly string[] = ["/etc/firewalld", "/etc/
 /** Files that openshift-ansible installs and a new master needs, but that the vendor's backup procedure omits. */
 export const installedPaths: readonly string[] = [
   ...["master-restart", "master-exec", "master-logs", "openshift-node"].map((name) => `/usr/local/bin/${name}`),
-  ...nodeServiceUnits.flatMap((unit) => [".service", ".service.d"].map((end) => `/etc/systemd/system/${unit}${end}`)),
+  ...nodeServiceUnits.flatMap((unit) =>
+    [".service", ".service.d"].map((suffix) => `/etc/systemd/system/${unit}${suffix}`),
+  ),
   "/etc/systemd/system/dnsmasq.service.d",
   "/etc/NetworkManager/conf.d/99-origin.conf",
   "/etc/NetworkManager/dispatcher.d/99-origin-dns.sh",
@@ -34,7 +36,7 @@ export const installedPaths: readonly string[] = [
   ...optionalSettingPaths,
 ];
 
-export const masterContent: ArchiveContent = {
+export const masterArchiveContent: ArchiveContent = {
   paths: [
     "/etc/origin",
     "/etc/sysconfig",
@@ -67,17 +69,17 @@ export const etcdConfigContent: ArchiveContent = {
  * Skips pod volumes by excluding the kubelet's folder by name. `--one-file-system` is not used, because it would skip a
  * configuration folder that is a mount point, and would still save every emptyDir.
  */
-export const tarSkipsVolumes = sh`--exclude=${volumeFolderName}`;
-const findSkipsVolumes = sh`-name ${volumeFolderName} -prune -o`;
+export const tarExcludeVolumes = sh`--exclude=${volumeFolderName}`;
+const findPruneVolumes = sh`-name ${volumeFolderName} -prune -o`;
 
 /** Archives up to this size in MiB are always compressed. Larger ones are compressed only if gzip halves a sample. */
-const alwaysCompressed = 64;
+const alwaysCompressMiB = 64;
 
-/** Counts and lists the files and packages, for `parsePrepared`. Keeps its temporary folder for `streamScript`. */
-export function prepareScript(place: BackupPlace, content: ArchiveContent): string {
+/** Counts and lists the files and packages, for `parsePrepared`. Keeps its temporary folder for `streamArchiveScript`. */
+export function prepareArchiveScript(place: BackupLocation, content: ArchiveContent): string {
   const relative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
-    beginShell(place),
+    beginBackupShell(place),
     sh`cd / && : >"$work/absent.txt" || die "$work cannot be written"
 for path in ${relative([...content.paths, ...content.noted])}; do
   [ -e "$path" ] || [ -L "$path" ] || echo "/$path" >>"$work/absent.txt" || die "$work cannot be written"
@@ -97,16 +99,16 @@ for path; do
   [ -n "$within" ] || set -- "$@" "$path"
 done
 printf '%s\n' "$@" >"$work/paths"
-announced=$(find "$@" ${findSkipsVolumes} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
+announced=$(find "$@" ${findPruneVolumes} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
 count=$(echo "$announced" | cut -d ' ' -f 1); need=$(echo "$announced" | cut -d ' ' -f 2)
 room "$folder" "$((need / 1024))"
 ending=tar.gz`,
-    sh`if [ "$need" -gt ${alwaysCompressed * 2 ** 20} ]; then`,
-    String.raw`  find "$@" ${findSkipsVolumes} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
+    sh`if [ "$need" -gt ${alwaysCompressMiB * 2 ** 20} ]; then`,
+    String.raw`  find "$@" ${findPruneVolumes} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
   [ "$(gzip -1 <"$work/sample" | wc -c)" -gt "$(($(stat -c %s "$work/sample") / 2))" ] && ending=tar
   rm -f -- "$work/sample"
 fi`,
-    content.packages ? packageList : "packages=0; own=absent.txt",
+    content.packages ? packageListShell : "packages=0; own=absent.txt",
     String.raw`printf '%s\n' $own >"$work/own"
 printf 'announced %s\ncount %s\nending %s\npackages %s\n' "$need" "$count" "$ending" "$packages"
 printf 'machine %s\n' "$(cat /etc/machine-id 2>/dev/null)"
@@ -120,7 +122,7 @@ landed=yes`,
 }
 
 /** Lists the packages with rpm. Falls back to dpkg if rpm is missing, or is installed but lists no packages. */
-const packageList = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >"$work/packages"
+const packageListShell = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >"$work/packages"
 [ -s "$work/packages" ] || dpkg-query -W >"$work/packages" 2>/dev/null || echo "neither rpm nor dpkg lists packages here" >"$work/packages"
 sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "packages.txt cannot be written"
 own="packages.txt absent.txt"`;
@@ -133,18 +135,18 @@ const copyShell = String.raw`copy() {
   else tee -- "$part"; fi
 }`;
 
-/** Runs tar once, and writes the archive to both $part and stdout. `parseCounted` parses the totals on stderr. */
-export function streamScript(place: BackupPlace, ending: BackupEnding): string {
+/** Runs tar once, and writes the archive to both $part and stdout. `parseArchiveCounts` parses the totals on stderr. */
+export function streamArchiveScript(place: BackupLocation, extension: BackupExtension): string {
   return [
-    resumeShell(place),
+    resumeBackupShell(place),
     tarAttributesShell,
     copyShell,
     String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "$part cannot be written"
 pass() {
-  tar $kept --numeric-owner --sparse ${tarSkipsVolumes} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
+  tar $kept --numeric-owner --sparse ${tarExcludeVolumes} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
   echo $? >"$work/code"
 }`,
-    `pass | ${ending === "tar.gz" ? "gzip -1 | " : ""}copy || die "writing $part failed; is its disk full?"`,
+    `pass | ${extension === "tar.gz" ? "gzip -1 | " : ""}copy || die "writing $part failed; is its disk full?"`,
     String.raw`code=$(cat "$work/code")
 [ "$code" -le 1 ] || { tail -n 6 "$work/said" >&2; die "tar gave up with exit $code"; }
 printf '\nentries %s\nfiles %s\n' "$(wc -l <"$work/list")" "$(grep -vc '/$' "$work/list")" >&2
@@ -153,7 +155,7 @@ landed=yes`,
   ].join("\n");
 }
 
-export interface Prepared {
+export interface PreparedArchive {
   /** An upper bound for the size of the uncompressed archive, in bytes. */
   readonly announced: number;
   /** The number of files and folders that were found before archiving began. */
@@ -169,17 +171,17 @@ export interface Prepared {
 }
 
 /** @throws Refusal if a number is missing from the output */
-export function parsePrepared(stdout: string): Prepared {
-  const words = linesByWord(stdout);
+export function parsePrepared(stdout: string): PreparedArchive {
+  const fields = groupLinesByKey(stdout);
   return {
-    announced: numberAfter(words, "announced"),
-    count: numberAfter(words, "count"),
-    ending: words.get("ending")?.[0] === "tar" ? "tar" : "tar.gz",
-    packages: numberAfter(words, "packages"),
-    machineId: words.get("machine")?.[0] ?? "",
-    tools: words.get("tool") ?? [],
-    absent: words.get("absent") ?? [],
-    paths: (words.get("path") ?? []).map((path) => `/${path}`),
+    announced: requireNumber(fields, "announced"),
+    count: requireNumber(fields, "count"),
+    ending: fields.get("ending")?.[0] === "tar" ? "tar" : "tar.gz",
+    packages: requireNumber(fields, "packages"),
+    machineId: fields.get("machine")?.[0] ?? "",
+    tools: fields.get("tool") ?? [],
+    absent: fields.get("absent") ?? [],
+    paths: (fields.get("path") ?? []).map((path) => `/${path}`),
   };
 }
 
@@ -193,33 +195,37 @@ export interface ArchiveCounts {
 }
 
 /** @throws Refusal if a number is missing from the output */
-export function parseCounted(output: string): ArchiveCounts {
-  const words = linesByWord(output);
-  return { entries: numberAfter(words, "entries"), files: numberAfter(words, "files"), notes: words.get("note") ?? [] };
+export function parseArchiveCounts(output: string): ArchiveCounts {
+  const fields = groupLinesByKey(output);
+  return {
+    entries: requireNumber(fields, "entries"),
+    files: requireNumber(fields, "files"),
+    notes: fields.get("note") ?? [],
+  };
 }
 
 /** @throws Refusal if the size or the hash is missing from the output */
 export function parseSizeAndHash(stdout: string): { bytes: number; sha256: string } {
-  const words = linesByWord(stdout);
-  const sha256 = words.get("sha256")?.[0] ?? "";
+  const fields = groupLinesByKey(stdout);
+  const sha256 = fields.get("sha256")?.[0] ?? "";
   if (!/^[0-9a-f]{64}$/.test(sha256))
     throw new Refusal("answer-not-understood", `the host printed no hash of the backup it took`);
-  return { bytes: numberAfter(words, "bytes"), sha256 };
+  return { bytes: requireNumber(fields, "bytes"), sha256 };
 }
 
 /** Groups lines of the form `key value` by their key. */
-export function linesByWord(stdout: string): ReadonlyMap<string, readonly string[]> {
-  const byWord = new Map<string, string[]>();
+export function groupLinesByKey(stdout: string): ReadonlyMap<string, readonly string[]> {
+  const byKey = new Map<string, string[]>();
   for (const line of stdout.split("\n")) {
-    const [, word = "", rest = ""] = /^([a-z0-9]+) (.*)$/.exec(line) ?? [];
-    if (word !== "") byWord.set(word, [...(byWord.get(word) ?? []), escapeControls(rest)]);
+    const [, key = "", rest = ""] = /^([a-z0-9]+) (.*)$/.exec(line) ?? [];
+    if (key !== "") byKey.set(key, [...(byKey.get(key) ?? []), escapeControls(rest)]);
   }
-  return byWord;
+  return byKey;
 }
 
-function numberAfter(words: ReadonlyMap<string, readonly string[]>, word: string): number {
-  const text = words.get(word)?.[0] ?? "";
+function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: string): number {
+  const text = fields.get(key)?.[0] ?? "";
   if (!/^\d{1,15}$/.test(text))
-    throw new Refusal("answer-not-understood", `the host printed no ${word} of the backup it took, but "${text}"`);
+    throw new Refusal("answer-not-understood", `the host printed no ${key} of the backup it took, but "${text}"`);
   return Number(text);
 }

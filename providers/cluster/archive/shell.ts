@@ -2,13 +2,13 @@
  * Shell code that all backup scripts share. $folder is the backup folder, $part the unfinished backup, and $work a
  * temporary folder. A script that fails prints the reason as its last line on stderr, and removes what it wrote.
  */
-import type { BackupPlace } from "../../formats/backup-names.ts";
+import type { BackupLocation } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** Globs for files left by a killed run. No other run is writing them, because this run holds the cluster lock. */
 const unfinishedFiles = ["work", "part"].map(
-  (ending) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${ending}`,
+  (extension) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${extension}`,
 );
 
 /** `die` prints an error and exits. A script sets `landed` on success, so that the cleanup keeps $part. */
@@ -20,7 +20,7 @@ landed=`;
  * Creates the private backup folder, and removes temporary files on exit. After SIGKILL, the next run removes them.
  * @param scratch additional paths to remove at the start and on exit
  */
-export function beginShell(place: BackupPlace, scratch: readonly string[] = []): string {
+export function beginBackupShell(place: BackupLocation, scratch: readonly string[] = []): string {
   return [
     preamble,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}
@@ -36,8 +36,8 @@ room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB fr
   ].join("\n");
 }
 
-/** Sets the same variables as `beginShell`, for a later script of the same backup. */
-export const resumeShell = (place: BackupPlace): string =>
+/** Sets the same variables as `beginBackupShell`, for a later script of the same backup. */
+export const resumeBackupShell = (place: BackupLocation): string =>
   [
     preamble,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}`,
@@ -46,7 +46,7 @@ ${cleanupOnExit("clean")}`,
   ].join("\n");
 
 /** `sum` prints the SHA-256 of stdin. It prefers openssl, which is several times as fast on modern machines. */
-const sumShell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
+const sha256Shell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
 
 /** Sets $kept to the attribute options that this tar supports. tar 1.26 of RHEL 7 has all three; some builds do not. */
 export const tarAttributesShell = String.raw`kept=
@@ -66,7 +66,7 @@ pack() {
 }`;
 
 /** Flushes $part to disk, and prints its size and hash. The file is kept, so that it can be downloaded. */
-export const hashShell = String.raw`${sumShell}
+export const hashShell = String.raw`${sha256Shell}
 ${flushShell}
 chmod 600 -- "$part" && flush "$part" || die "$part cannot be brought to disk"
 bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die "$part cannot be read back"
@@ -78,15 +78,17 @@ export const countsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries"
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 
 /** Flushes $part to the host's disk, reads it back, and prints its size and hash. */
-export const verifyScript = (place: BackupPlace): string =>
-  [resumeShell(place), sh`[ -f "$part" ] && [ ! -L "$part" ] || die "$part is not there any more"`, hashShell].join(
-    "\n",
-  );
-
-/** Gives $part its final name. Run it only after `verifyScript` has confirmed that $part matches the local copy. */
-export const sealScript = (place: BackupPlace): string =>
+export const verifyBackupScript = (place: BackupLocation): string =>
   [
-    resumeShell(place),
+    resumeBackupShell(place),
+    sh`[ -f "$part" ] && [ ! -L "$part" ] || die "$part is not there any more"`,
+    hashShell,
+  ].join("\n");
+
+/** Gives $part its final name. Run it only after `verifyBackupScript` has confirmed that $part matches the local copy. */
+export const finalizeBackupScript = (place: BackupLocation): string =>
+  [
+    resumeBackupShell(place),
     flushShell,
     sh`mv -fT -- "$part" ${place.path} || die "$part cannot be renamed"
 landed=yes; rm -rf -- "$work"
@@ -99,4 +101,4 @@ export const listBackupsScript = (folder: string): string =>
 
 export const removeBackupsScript = (paths: readonly string[]): string => sh`rm -f -- ${paths}`;
 
-export const discardScript = (place: BackupPlace): string => sh`rm -rf -- ${place.work} ${place.part}`;
+export const discardBackupScript = (place: BackupLocation): string => sh`rm -rf -- ${place.work} ${place.part}`;

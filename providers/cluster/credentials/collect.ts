@@ -4,15 +4,15 @@ import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import {
   type CredentialFacts,
   type HashedFile,
-  credentialFacts,
+  parseCredentialFacts,
   credentialsScript,
-  hashedFiles,
+  parseHashedFiles,
   hashedFilesScript,
 } from "./facts.ts";
 import { listingLimits } from "./listing-shell.ts";
 import type { Credential } from "./table.ts";
 
-const listing = { what: "looking for credentials", deadline: 2 * listingLimits.seconds };
+const listingOptions = { what: "looking for credentials", deadline: 2 * listingLimits.seconds };
 
 /** Finds the table's credentials on the host, by path and by searching file contents. Never throws. */
 export function probeCredentials(
@@ -20,8 +20,8 @@ export function probeCredentials(
   table: readonly Credential[],
 ): Promise<CredentialFacts | Unreachable> {
   if (table.length === 0) return Promise.resolve({ found: [], whole: true, openssl: true });
-  return queryHost(host, credentialsScript(table), { ...listing, limit: 2 ** 20 }, (stdout) =>
-    credentialFacts(stdout, table),
+  return queryHost(host, credentialsScript(table), { ...listingOptions, limit: 2 ** 20 }, (stdout) =>
+    parseCredentialFacts(stdout, table),
   );
 }
 
@@ -35,8 +35,8 @@ export async function probeDestroyableFiles(
   table: readonly Credential[],
   root = "",
 ): Promise<HashedFile[]> {
-  const { stdout } = await host.ask(hashedFilesScript(table, root), { ...listing, ok: "any" });
-  const files = hashedFiles(stdout, table);
+  const { stdout } = await host.ask(hashedFilesScript(table, root), { ...listingOptions, ok: "any" });
+  const files = parseHashedFiles(stdout, table);
   if (files === undefined) throw new Error(`${host.name}: its credentials could not be listed: the answer ended early`);
   return files;
 }

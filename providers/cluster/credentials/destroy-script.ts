@@ -40,24 +40,24 @@ destroy_in_home() (
  * @param machine the expected machine id; on any other machine the script does nothing and exits with 3
  */
 export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
-  const others = files.filter(({ inUserHome }) => !inUserHome);
-  const withContent = (hash: string) => others.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
+  const systemFiles = files.filter(({ inUserHome }) => !inUserHome);
+  const pathsWithHash = (hash: string) => systemFiles.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
   return [
     localPathsShell(root),
     sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machine} ] || { echo "this is another machine" >&2; exit 3; }`,
     destroyShell,
     ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
-    ...[...new Set(others.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${withContent(hash)}`),
+    ...[...new Set(systemFiles.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${pathsWithHash(hash)}`),
     "exit 0",
   ].join("\n");
 }
 
 /** The maximum number of paths in one command, so that an administrator can still paste it. */
-const perCommand = 40;
+const maxPathsPerCommand = 40;
 
-const chunks = (paths: readonly string[]): string[][] => inChunks(paths, perCommand);
+const chunks = (paths: readonly string[]): string[][] => inChunks(paths, maxPathsPerCommand);
 
-const shredFound = "-exec shred -u -- {} +";
+const findShredAction = "-exec shred -u -- {} +";
 
 /** For a file in a user's home folder, the command first checks that the file has not been replaced by a link. */
 export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
@@ -66,7 +66,9 @@ export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" |
   ),
   ...files
     .filter(({ inUserHome }) => inUserHome)
-    .map(({ path }) => `${sh`[ "$(readlink -e ${path})" = ${path} ] && find ${path} -type f -links 1`} ${shredFound}`),
+    .map(
+      ({ path }) => `${sh`[ "$(readlink -e ${path})" = ${path} ] && find ${path} -type f -links 1`} ${findShredAction}`,
+    ),
 ];
 
 function commandsFor(found: readonly FoundCredential[], handling: CredentialHandling): string[] {
@@ -74,7 +76,7 @@ function commandsFor(found: readonly FoundCredential[], handling: CredentialHand
   const folders = items.filter(({ files }) => files !== undefined).map(({ path, realPath = path }) => realPath);
   return [
     ...shredFileCommands(items.filter(({ files }) => files === undefined)),
-    ...folders.map((folder) => `find ${quote(folder)} -xdev -type f ${shredFound}`),
+    ...folders.map((folder) => `find ${quote(folder)} -xdev -type f ${findShredAction}`),
   ];
 }
 
@@ -93,14 +95,14 @@ const quoteGlob = (glob: string): string =>
 
 /** Commands for a host that could not be checked, backups last. Its mounts are unknown, so find tests `-fstype`. */
 export function uncheckedShredCommands(table: readonly Credential[]): string[] {
-  const certain = table.filter(({ review, content }) => review === undefined && content === undefined);
+  const unconditional = table.filter(({ review, content }) => review === undefined && content === undefined);
   const onLocalDisk = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
-  return [certain.filter(({ lastUndo }) => !lastUndo), certain.filter(({ lastUndo }) => lastUndo)]
-    .flatMap((some) => chunks(some.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
-    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${onLocalDisk} ${shredFound}`);
+  return [unconditional.filter(({ lastUndo }) => !lastUndo), unconditional.filter(({ lastUndo }) => lastUndo)]
+    .flatMap((group) => chunks(group.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
+    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${onLocalDisk} ${findShredAction}`);
 }
 
-const conditions = {
+const contentDescriptions = {
   secret: "those that hold a cloud key or a password",
   kubeconfig: "kubeconfigs that open only this cluster",
   key: "private keys",
@@ -108,16 +110,18 @@ const conditions = {
 
 /** The commands that the plan shows. They cover every file that may be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
-  const certain = table.filter(({ content }) => content === undefined);
+  const unconditional = table.filter(({ content }) => content === undefined);
   const conditional = table.flatMap(({ files = [], searched = [], content }) => {
     if (content === undefined) return [];
     const paths = [...files, ...searched.map((folder) => `${folder}/**`)];
     const homes = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
-    return `shred -u -- ${paths.join(" ")}   # only ${conditions[content]}${homes}`;
+    return `shred -u -- ${paths.join(" ")}   # only ${contentDescriptions[content]}${homes}`;
   });
   return [
-    `shred -u -- ${certain.flatMap(({ files = [] }) => files).join(" ")}`,
-    ...certain.flatMap(({ folders = [] }) => folders).map((folder) => `find ${folder} -xdev -type f ${shredFound}`),
+    `shred -u -- ${unconditional.flatMap(({ files = [] }) => files).join(" ")}`,
+    ...unconditional
+      .flatMap(({ folders = [] }) => folders)
+      .map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
     ...conditional,
   ];
 }

@@ -2,7 +2,7 @@
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { listingShell } from "./listing-shell.ts";
-import { credentialMatcher, isAmongStaticPods, isSearchedPath } from "./paths.ts";
+import { credentialMatcher, isStaticPodPath, isSearchedPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
 /** A credential file or folder on a host, or an unchecked path on a network mount that may contain one. */
@@ -51,49 +51,47 @@ export const credentialsScript = (table: readonly Credential[], root = ""): stri
 export const hashedFilesScript = (table: readonly Credential[], root = ""): string =>
   withFramedOutput(`${listingShell(table, { hashing: true, root })}\npart files list`);
 
-const answerLines = (stdout: string, part: string, most: number): string[] =>
-  partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, most);
+const outputLines = (stdout: string, part: string, maxLines: number): string[] =>
+  partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, maxLines);
 
 /** Parses the output of `credentialsScript`. Malformed lines are ignored. */
-export function credentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
-  const lines = answerLines(stdout, "credentials", 10_000);
+export function parseCredentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
+  const lines = outputLines(stdout, "credentials", 10_000);
   const items = parseItems(lines, table).filter(({ found }) => found.files !== 0);
-  const plain = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
-  const isListed = (path = ""): boolean => plain.some((other) => path === other || path.startsWith(`${other}/`));
+  const nonLinkPaths = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
+  const isListed = (path = ""): boolean => nonLinkPaths.some((other) => path === other || path.startsWith(`${other}/`));
   return {
     // A link is omitted if its target is already listed.
     found: items.filter(({ found, isLink }) => !isLink || !isListed(found.realPath)).map(({ found }) => found),
     openssl: lines.includes("openssl"),
-    whole: lines.includes("end") && !lines.some((line) => line === "cut" || isOverlong(line)),
+    whole: lines.includes("end") && !lines.some((line) => line === "cut" || isMalformedItem(line)),
   };
 }
 
 /** Parses the output of `hashedFilesScript`, keeping only files of the table. Returns undefined if it is truncated. */
-export function hashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
-  const lines = answerLines(stdout, "files", 50_000);
+export function parseHashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
+  const lines = outputLines(stdout, "files", 50_000);
   if (!lines.includes("end")) return undefined;
   const isListed = credentialMatcher(table);
   const files = parseItems(lines, table)
     .filter(({ found }) => found.handling === "destroy")
     .flatMap(hashedFilesOf)
-    .filter(
-      ({ path, listedAs = path }) => isPlainPath(path) && (isListed(listedAs) || isSearchedPath(table, listedAs)),
-    );
+    .filter(({ path, listedAs = path }) => isSafePath(path) && (isListed(listedAs) || isSearchedPath(table, listedAs)));
   return [...new Map(files.map((file) => [file.path, file])).values()];
 }
 
 function hashedFilesOf({ found, details }: ListedItem): HashedFile[] {
   const { path, realPath = path, inUserHome } = found;
   return details.flatMap((line) => {
-    const [, sha256, held = realPath] = /^(?:sha256|held) ([0-9a-f]{64})(?: {2}\.(\/.{1,400}))?$/.exec(line) ?? [];
-    if (sha256 === undefined || !`${held}/`.startsWith(`${realPath}/`)) return [];
-    const listedAs = path + held.slice(realPath.length);
-    return { path: held, sha256, ...(listedAs !== held && { listedAs }), ...(inUserHome && { inUserHome }) };
+    const [, sha256, filePath = realPath] = /^(?:sha256|held) ([0-9a-f]{64})(?: {2}\.(\/.{1,400}))?$/.exec(line) ?? [];
+    if (sha256 === undefined || !`${filePath}/`.startsWith(`${realPath}/`)) return [];
+    const listedAs = path + filePath.slice(realPath.length);
+    return { path: filePath, sha256, ...(listedAs !== filePath && { listedAs }), ...(inUserHome && { inUserHome }) };
   });
 }
 
 /** Checks whether the path can be displayed, pasted and passed to tar without escaping. */
-const isPlainPath = (path: string): boolean =>
+const isSafePath = (path: string): boolean =>
   escapeControls(path) === path && !/[\\\ufffd]|\/\.{0,2}(?:\/|$)/.test(path);
 
 interface ListedItem {
@@ -105,7 +103,7 @@ interface ListedItem {
 
 const itemLine = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s;
 const isItemStart = (line: string): boolean => /^(?:file|folder) /.test(line);
-const isOverlong = (line: string): boolean => isItemStart(line) && !itemLine.test(line);
+const isMalformedItem = (line: string): boolean => isItemStart(line) && !itemLine.test(line);
 
 /** A path that is listed more than once belongs to the first table entry that lists it. */
 function parseItems(lines: readonly string[], table: readonly Credential[]): ListedItem[] {
@@ -141,9 +139,9 @@ function parseDetails(path: string, of: Credential, details: readonly string[]):
   const reason =
     (code === undefined ? undefined : (reviewReasons.get(code) ?? "the host's answer was not understood")) ??
     of.review ??
-    (isPlainPath(path) && isPlainPath(realPath ?? path) ? undefined : "its path has unusual characters") ??
-    (isAmongStaticPods(path) ? "a return needs the manifests of the static pods" : undefined);
-  return details.reduce<FoundCredential>((found, line) => ({ ...found, ...certificateIn(line) }), {
+    (isSafePath(path) && isSafePath(realPath ?? path) ? undefined : "its path has unusual characters") ??
+    (isStaticPodPath(path) ? "a return needs the manifests of the static pods" : undefined);
+  return details.reduce<FoundCredential>((found, line) => ({ ...found, ...parseCertificateLine(line) }), {
     path: escapeControls(path),
     of,
     ...(reason === undefined ? { handling: of.lastUndo ? "wipe" : "destroy" } : { handling: "review", reason }),
@@ -153,11 +151,11 @@ function parseDetails(path: string, of: Credential, details: readonly string[]):
 }
 
 /** Parses one line: `subject= CN=…`, `subject=CN=…`, `notAfter=Nov 23 10:00:00 2028 GMT` or `token`. */
-function certificateIn(line: string): Pick<FoundCredential, "subject" | "notAfter" | "token"> {
+function parseCertificateLine(line: string): Pick<FoundCredential, "subject" | "notAfter" | "token"> {
   if (line === "token") return { token: true };
   const [, subject] = /^subject=\s*([^=].{0,300})$/.exec(line) ?? [];
   if (subject !== undefined) return { subject: escapeControls(subject).slice(0, 200) };
-  const [, end = ""] = /^notAfter=([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d \d{4} GMT)$/.exec(line) ?? [];
-  const at = Date.parse(end);
-  return Number.isNaN(at) ? {} : { notAfter: new Date(at).toISOString() };
+  const [, date = ""] = /^notAfter=([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d \d{4} GMT)$/.exec(line) ?? [];
+  const time = Date.parse(date);
+  return Number.isNaN(time) ? {} : { notAfter: new Date(time).toISOString() };
 }

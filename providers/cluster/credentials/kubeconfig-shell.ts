@@ -3,7 +3,7 @@ import { sh } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
 /** An awk program that prints `server CA-data` (`-` if missing) for each cluster entry in a YAML or JSON kubeconfig. */
-const entriesProgram = String.raw`function flush() { if (server != "") print server, (ca == "" ? "-" : ca); server = ca = "" }
+const clusterEntriesAwk = String.raw`function flush() { if (server != "") print server, (ca == "" ? "-" : ca); server = ca = "" }
 { line = " " $0
   while (match(line, /[^A-Za-z0-9_.\/-](cluster|server|certificate-authority-data)["']?[ \t]*:[ \t]*["']?/)) {
     key = substr(line, RSTART + 1, 2); line = " " substr(line, RSTART + RLENGTH)
@@ -14,9 +14,9 @@ const entriesProgram = String.raw`function flush() { if (server != "") print ser
 END { flush() }`;
 
 /** The cluster's CA is the first certificate in the first of these files that exists. They are never destroyed. */
-const authorityFiles = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
+const caFiles = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
 
-const ownKubeconfigs = [
+const clusterKubeconfigs = [
   masterPaths.adminKubeconfig,
   "/etc/origin/node/bootstrap.kubeconfig",
   "/etc/origin/node/node.kubeconfig",
@@ -28,8 +28,8 @@ const ownKubeconfigs = [
  * the cluster's CA. `oc login` writes entries without a CA; these match if their server is the public URL, or appears
  * in an entry that has the CA. The caller must define `content PATH`, which prints a file.
  */
-export const kubeconfigShell = String.raw`entries() { content "$1" | ${sh`awk ${entriesProgram}`} | head -n 101; }
-${sh`for path in ${authorityFiles}; do`}
+export const kubeconfigShell = String.raw`entries() { content "$1" | ${sh`awk ${clusterEntriesAwk}`} | head -n 101; }
+${sh`for path in ${caFiles}; do`}
   own_ca=$(content "$path" | awk '/END CERT/ { exit } body; /BEGIN CERT/ { body = 1 }' | tr -d ' \r\n')
   [ -z "$own_ca" ] || break
 done
@@ -37,8 +37,8 @@ has_own_ca() { [ -n "$own_ca" ] || return 1
   case $(printf %s "${"${1#* }"}" | base64 -d | tr -d ' \r\n') in *"$own_ca"*) return 0 ;; esac; return 1; }
 own_servers() { for cluster in $(entries "$1"); do ! has_own_ca "$cluster" || printf '%s\n' "${"${cluster%% *}"}"; done |
   grep -vE '^-$|//(localhost|127\.|\[::1\])'; }
-known=$(${sh`for path in ${ownKubeconfigs}; do`} own_servers "$path"; done
-  content ${masterPaths.masterConfig} | sed -n 's/^ *masterPublicURL:/server:/p' | ${sh`awk ${entriesProgram}`} | sed 's/ .*//; /^-$/d')
+known=$(${sh`for path in ${clusterKubeconfigs}; do`} own_servers "$path"; done
+  content ${masterPaths.masterConfig} | sed -n 's/^ *masterPublicURL:/server:/p' | ${sh`awk ${clusterEntriesAwk}`} | sed 's/ .*//; /^-$/d')
 clusters_of() ( servers=$nl$known$nl$(own_servers "$1")$nl; own=0; other=0; unsure=0
   for cluster in $(entries "$1"); do
     if has_own_ca "$cluster"; then own=$((own + 1))

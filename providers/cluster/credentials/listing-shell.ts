@@ -3,20 +3,20 @@ import { quote, sh } from "../../formats/text/quote.ts";
 import { volumeFolderName } from "../paths.ts";
 import { kubeconfigShell } from "./kubeconfig-shell.ts";
 import { homesShell, localPathsShell } from "./local-paths-shell.ts";
-import { largestSearchedFile, searchedContents } from "./paths.ts";
+import { maxSearchedFileBytes, credentialPatterns } from "./paths.ts";
 import type { Credential } from "./table.ts";
 
 /** The limits of a listing. The script prints `cut` when it reaches any of them except `depth`. */
 export const listingLimits = { seconds: 90, items: 1000, homes: 2000, filesPerFolder: 20_000, hits: 100, depth: 6 };
 
 /** Folders that are not searched: pod volumes, containers, and software packages, which often ship test keys. */
-const unsearchedNames = [
+const skippedFolderNames = [
   ...[volumeFolderName, "containers", ".git", ".cache", "examples", "testdata"],
   ...["node_modules", "site-packages", "dist-packages", "vendor", "gems"],
 ];
 
-const secretSetting = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
-const kubeconfigSecret = `(client-key-data|token|password)["']? *: *["']?[^"'[:space:]]`;
+const secretSettingPattern = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
+const kubeconfigSecretPattern = `(client-key-data|token|password)["']? *: *["']?[^"'[:space:]]`;
 
 /**
  * `describe PATH KIND` prints the subject and expiry date of the file's certificate, and `token` if it has a token.
@@ -79,9 +79,9 @@ credential() {
   [ $count -lt ${listingLimits.items} ] && in_time || { echo cut; return 1; }
   why=
   case $3 in
-    secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(secretSetting)} || return ;;
+    secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(secretSettingPattern)} || return ;;
     kubeconfig) [ -s ".$real" ] || return
-      [ -z "$searching" ] || content "$real" | grep -aqE ${quote(kubeconfigSecret)} || return
+      [ -z "$searching" ] || content "$real" | grep -aqE ${quote(kubeconfigSecretPattern)} || return
       why=$(clusters_of "$real")
       case $searching:$why in yes:none | yes:other) return 1 ;; *:own) why= ;; esac ;;
   esac
@@ -121,7 +121,7 @@ in_homes() { visited=$nl
     visited=$visited$home$nl; "$2"
   done; uid=; }`;
 
-const pruned = unsearchedNames.map((name) => sh`-name ${name}`).join(" -o ");
+const pruneExpression = skippedFolderNames.map((name) => sh`-name ${name}`).join(" -o ");
 
 /**
  * `search N FOLDER CONTENT REGEX REPORT` greps the small files below FOLDER, and calls `credential` for each new match.
@@ -130,7 +130,7 @@ const pruned = unsearchedNames.map((name) => sh`-name ${name}`).join(" -o ");
 const searchShell = String.raw`search() {
   if [ -n "$5" ]; then reach "$1" "$2" "$2/."; else resolve "$2/."; fi && [ -z "$linked" ] && [ -n "$real" ] || return
   top=$real
-  walk "$top" -maxdepth ${listingLimits.depth} \( ${pruned} \) -prune -o -size -${largestSearchedFile + 1}c
+  walk "$top" -maxdepth ${listingLimits.depth} \( ${pruneExpression} \) -prune -o -size -${maxSearchedFileBytes + 1}c
   notices "${"${5:+$1}"}"
   in_time || return
   searching=yes
@@ -142,32 +142,32 @@ const searchShell = String.raw`search() {
   done; searching=; }
 is_person() { [ "$uid" = 0 ] || { [ "$uid" -ge 1000 ] && [ "$uid" != 65534 ]; }; }`;
 
-function listedByName({ files = [], folders = [], content }: Credential, n: number): string[] {
-  const matches = (action: string, glob: string): string => {
+function listByPathCommands({ files = [], folders = [], content }: Credential, n: number): string[] {
+  const matchCommand = (action: string, glob: string): string => {
     const folder = glob.slice(0, glob.lastIndexOf("/"));
     const where = folder.startsWith("~") ? `"$home"${quote(folder.slice(1))}` : quote(folder);
     return `matches ${action} ${n} ${where} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
   };
-  const inHomes = files.filter((glob) => glob.startsWith("~")).map((glob) => matches("credential", glob));
+  const inHomes = files.filter((glob) => glob.startsWith("~")).map((glob) => matchCommand("credential", glob));
   return [
-    ...files.filter((glob) => !glob.startsWith("~")).map((glob) => matches("credential", glob)),
+    ...files.filter((glob) => !glob.startsWith("~")).map((glob) => matchCommand("credential", glob)),
     ...(inHomes.length === 0 ? [] : [`visit() { ${inHomes.join("; ")}; }; in_homes ${n} visit`]),
-    ...folders.map((glob) => (glob.includes("*") ? matches("folder", glob) : sh`folder ${n} ${glob}`)),
+    ...folders.map((glob) => (glob.includes("*") ? matchCommand("folder", glob) : sh`folder ${n} ${glob}`)),
   ];
 }
 
-function listedByContent({ searched = [], content, review }: Credential, n: number): string[] {
+function searchCommands({ searched = [], content, review }: Credential, n: number): string[] {
   if (content === undefined || content === "secret") return [];
-  const what = sh`${content} ${searchedContents[content]} ${review === undefined ? "yes" : ""}`;
+  const args = sh`${content} ${credentialPatterns[content]} ${review === undefined ? "yes" : ""}`;
   return searched.map((folder) =>
     folder === "~"
-      ? `visit() { ! is_person || search ${n} "$home" ${what}; }; in_homes ${n} visit`
-      : `${sh`search ${n} ${folder}`} ${what}`,
+      ? `visit() { ! is_person || search ${n} "$home" ${args}; }; in_homes ${n} visit`
+      : `${sh`search ${n} ${folder}`} ${args}`,
   );
 }
 
 /**
- * Defines the shell function `list`, whose output `credentialFacts` and `hashedFiles` parse.
+ * Defines the shell function `list`, whose output `parseCredentialFacts` and `parseHashedFiles` parse.
  * @param options.hashing whether to print the hashes of files instead of their certificates
  * @param options.root a prefix for all paths, used by tests
  */
@@ -180,7 +180,7 @@ count=0; hits=0; listed=$nl; folders=; uid=; searching=
 content() ( resolve "$1" && [ -f ".$real" ] && timeout 5 head -c 1048576 -- ".$real" )`,
     ...[homesShell, kubeconfigShell, describeShell, walkShell, itemsShell, inHomesShell, searchShell],
     "command -v openssl >/dev/null && echo openssl",
-    ...table.flatMap(listedByName),
-    ...table.flatMap(listedByContent),
+    ...table.flatMap(listByPathCommands),
+    ...table.flatMap(searchCommands),
     "echo end; }",
   ].join("\n");

@@ -17,7 +17,7 @@ echo end; }
 part chosen list`);
 
 /** Returns the items whose indexes the script printed, or undefined if the output is truncated. */
-export function parseChosen<T>(stdout: string, items: readonly T[]): T[] | undefined {
+export function parseSelectedItems<T>(stdout: string, items: readonly T[]): T[] | undefined {
   const lines = new Set(partUtf8(parseFramedOutput(stdout).get("chosen")).split("\n"));
   return lines.has("end") ? items.filter((_item, n) => lines.has(String(n))) : undefined;
 }
@@ -39,7 +39,7 @@ find_home() { resolve "$1/." && [ -z "$linked" ] && [ -d ".$real" ] || return 1
   done; return 1; }`;
 
 const nameOf = ({ path }: ArchiveEntry): string => path.slice(path.lastIndexOf("/") + 1);
-const findHome = (entry: ArchiveEntry): string =>
+const findHomeCommand = (entry: ArchiveEntry): string =>
   sh`find_home ${`/${entry.path.split("/").slice(0, -2).join("/")}`} ${entry.uid} ${nameOf(entry)}`;
 
 /** Prints the index of each kubeconfig that can be restored. */
@@ -47,7 +47,7 @@ export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): 
   withFramedOutput(`list() {
 ${localPathsShell(root)}
 ${findHomeShell}
-${entries.map((entry, n) => `! ${findHome(entry)} || echo ${n}`).join("\n")}
+${entries.map((entry, n) => `! ${findHomeCommand(entry)} || echo ${n}`).join("\n")}
 echo end; }
 part chosen list`);
 
@@ -56,11 +56,11 @@ part chosen list`);
  * can replace any path in the home folder with a link at any time. The script therefore enters each folder before it
  * checks it, and prepares the file in a folder that only root can change.
  */
-export const putBackInHomeScript = (entry: ArchiveEntry, root = ""): string => String.raw`${localPathsShell(root)}
+export const restoreInHomeScript = (entry: ArchiveEntry, root = ""): string => String.raw`${localPathsShell(root)}
 ${findHomeShell}
 die() { printf '%s\n' "$*" >&2; exit 1; }
 enter() { cd -P "./$1" && [ "$(pwd -P)" = "$root$2" ] || die "$2 cannot be entered, or is a link"; }
-${findHome(entry)} || { cat >/dev/null; echo skipped; exit 0; }
+${findHomeCommand(entry)} || { cat >/dev/null; echo skipped; exit 0; }
 ${sh`file=${nameOf(entry)}; owner=${`${entry.uid}:${entry.gid}`}; mode=${entry.mode}; hash=${entry.sha256 ?? ""}`}
 umask 077; scratch=.openshift-masters-restore; made=
 enter "$home" "$home"

@@ -230,26 +230,34 @@ export type RetiredAs = "master" | "etcd" | "node" | "staying master";
 const controlPlanePaths = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
 /** For an etcd host, only etcd's files and the backups are listed. Its other files belong to its other roles. */
-export function credentialsOf(host: string, backupDirectory: string, as: RetiredAs = "master"): readonly Credential[] {
-  if (as === "staying master") return [];
+export function credentialsOf(
+  host: string,
+  backupDirectory: string,
+  role: RetiredAs = "master",
+): readonly Credential[] {
+  if (role === "staying master") return [];
   const table = credentialTable(host, backupDirectory);
-  if (as === "master") return table;
-  const isOwn = (path: string): boolean =>
-    as === "node" ? !controlPlanePaths.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
+  if (role === "master") return table;
+  const belongsToRole = (path: string): boolean =>
+    role === "node" ? !controlPlanePaths.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
   return table
-    .filter(({ lastUndo }) => as === "etcd" || !lastUndo)
+    .filter(({ lastUndo }) => role === "etcd" || !lastUndo)
     .map(({ files = [], folders = [], searched = [], ...credential }) => ({
       ...credential,
-      files: files.filter(isOwn),
-      folders: credential.lastUndo ? folders : folders.filter(isOwn),
-      searched: searched.filter(isOwn),
+      files: files.filter(belongsToRole),
+      folders: credential.lastUndo ? folders : folders.filter(belongsToRole),
+      searched: searched.filter(belongsToRole),
     }))
     .filter(({ files, folders, searched }) => files.length + folders.length + searched.length > 0);
 }
 
 /** What `credentials: destroy` may destroy: everything except backups, etcd's data and items that need a review. */
-export const destroyableCredentials = (host: string, backupDirectory: string, as?: RetiredAs): readonly Credential[] =>
-  credentialsOf(host, backupDirectory, as).filter(
+export const destroyableCredentials = (
+  host: string,
+  backupDirectory: string,
+  role?: RetiredAs,
+): readonly Credential[] =>
+  credentialsOf(host, backupDirectory, role).filter(
     (credential) => credential.lastUndo !== true && credential.review === undefined,
   );
 

@@ -7,7 +7,7 @@ export interface ArchivedFiles {
   readonly read: (path: string) => string | undefined;
 }
 
-const mostLinks = 20;
+const maxLinks = 20;
 
 /** @param texts the file contents, keyed by entry path */
 export function archivedFilesOf(
@@ -21,18 +21,18 @@ export function archivedFilesOf(
     ),
   );
   const read = (path: string): string | undefined => {
-    let [passed, followed]: [string[], number] = [[], 0];
-    const ahead = path.split("/");
-    for (let part = ahead.shift(); part !== undefined && followed <= mostLinks; part = ahead.shift()) {
-      const target = links.get([...passed, part].join("/"));
+    let [resolved, linkCount]: [string[], number] = [[], 0];
+    const remaining = path.split("/");
+    for (let part = remaining.shift(); part !== undefined && linkCount <= maxLinks; part = remaining.shift()) {
+      const target = links.get([...resolved, part].join("/"));
       if (target !== undefined) {
-        followed += 1;
-        if (target.startsWith("/")) passed = [];
-        ahead.unshift(...target.split("/"));
-      } else if (part === "..") passed.pop();
-      else if (part !== "" && part !== ".") passed.push(part);
+        linkCount += 1;
+        if (target.startsWith("/")) resolved = [];
+        remaining.unshift(...target.split("/"));
+      } else if (part === "..") resolved.pop();
+      else if (part !== "" && part !== ".") resolved.push(part);
     }
-    return followed > mostLinks ? undefined : texts.get(passed.join("/"));
+    return linkCount > maxLinks ? undefined : texts.get(resolved.join("/"));
   };
   return { host, read };
 }

@@ -4,15 +4,15 @@ import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 import type { DrillProgram } from "./programs.ts";
-import { lentPaths } from "./sandbox-script.ts";
+import { sandboxMountPaths } from "./sandbox-script.ts";
 
 /** Local folders that are mounted in the sandbox. They are not extracted, nor are pod volumes (archived before 0.13.0). */
-const lentFolders = lentPaths.map((path) => path.slice(1));
+const mountedFolders = sandboxMountPaths.map((path) => path.slice(1));
 
 export const isUnpackedForBoot = (path: string): boolean =>
-  !isInVolumeFolder(path) && !lentFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
+  !isInVolumeFolder(path) && !mountedFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
 
-export const withPrograms = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
+export const withDrillPath = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
 
 const versionCommands: Readonly<Record<DrillProgram, string>> = {
   openshift: "openshift version",
@@ -22,24 +22,26 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
 };
 
 /** Fails if the program cannot run on this machine. */
-export const programTrialScript = (name: DrillProgram): string => withPrograms(versionCommands[name]);
+export const programVersionScript = (name: DrillProgram): string => withDrillPath(versionCommands[name]);
 
 /** Extracts the archive from file descriptor 4. @param replaces folders to remove first */
 export const unpackScript = (bytes: number, compressed: boolean, replaces: readonly string[] = []): string =>
   sh`rm -rf -- ${replaces}
-head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${lentFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
+head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${mountedFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
 # their owner is not root here
 find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
 
 /** Makes /etc/hosts the only source of host names. resolv.conf is written because the API's DNS server reads it. */
-export const namesScript = (hosts: string): string => sh`cd /etc && rm -f hosts nsswitch.conf passwd resolv.conf &&
+export const writeHostsFileScript = (
+  hosts: string,
+): string => sh`cd /etc && rm -f hosts nsswitch.conf passwd resolv.conf &&
 printf %s ${hosts} >hosts && echo 'hosts: files' >nsswitch.conf && echo 'nameserver 127.0.0.1' >resolv.conf &&
 echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
 
 const dataFolder = "/drill/etcd";
 
 /** Returns the member's settings, changed to start a new single-member cluster. */
-function settingsAlone({ settings }: MemberBoot): Record<string, string> {
+function singleMemberSettings({ settings }: MemberBoot): Record<string, string> {
   const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
   return {
     ...filterKeys(settings, (key) => !/^ETCD_(?:WAL_DIR|DISCOVERY.*|FORCE_NEW_CLUSTER)$/.test(key)),
@@ -57,8 +59,8 @@ export function snapshotRestoreScript(member: MemberBoot, bytes: number): string
     ETCD_NAME: name = "",
     ETCD_INITIAL_CLUSTER: cluster = "",
     ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "",
-  } = settingsAlone(member);
-  return withPrograms(sh`head -c ${bytes} <&4 >/drill/snapshot.db &&
+  } = singleMemberSettings(member);
+  return withDrillPath(sh`head -c ${bytes} <&4 >/drill/snapshot.db &&
 ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${dataFolder} ${[`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${peers}`]} &&
 rm /drill/snapshot.db`);
 }
@@ -70,10 +72,10 @@ export const startExitCodes = { ended: 3, late: 4 } as const;
  * Starts a program, runs `check` every `pause` seconds until it succeeds, and prints its output. On failure, prints the
  * end of the program's log instead, and after a timeout also the last error from `check`.
  */
-const startedUntil = (name: string, start: string, question: string, seconds: number, pause: number): string =>
-  withPrograms(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
+const startAndWait = (name: string, start: string, check: string, seconds: number, pause: number): string =>
+  withDrillPath(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
 end=$(($(date +%s) + ${seconds}))
-until ${question} >/drill/answer 2>/drill/asked; do
+until ${check} >/drill/answer 2>/drill/asked; do
   [ ! -e /drill/${name}.ended ] || { tail -n 20 /drill/${name}.log; exit ${startExitCodes.ended}; }
   [ "$(date +%s)" -lt "$end" ] || { tail -n 18 /drill/${name}.log; tail -n 2 /drill/asked; exit ${startExitCodes.late}; }
   sleep ${pause}
@@ -86,17 +88,17 @@ const etcdctlAsApi = ({ etcd }: MasterBoot, url: string): string =>
 
 /** Starts etcd, and prints its revision and the number of Kubernetes keys, for `parseCount`. */
 export const etcdStartScript = (master: MasterBoot, member: MemberBoot, url: string, seconds: number): string =>
-  startedUntil(
+  startAndWait(
     "etcd",
-    sh`exec env ${Object.entries(settingsAlone(member)).map(([key, value]) => `${key}=${value}`)} etcd`,
+    sh`exec env ${Object.entries(singleMemberSettings(member)).map(([key, value]) => `${key}=${value}`)} etcd`,
     `${etcdctlAsApi(master, url)} ${sh`get ${master.prefix} --prefix --keys-only --limit=1 -w json`}`,
     seconds,
     0.2,
   );
 
 /** Prints the ConfigMap in which the API servers publish their CAs. The API overwrites it when it starts. */
-export const publishedAuthoritiesScript = (master: MasterBoot, url: string): string =>
-  withPrograms(
+export const publishedCasScript = (master: MasterBoot, url: string): string =>
+  withDrillPath(
     `${etcdctlAsApi(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
   );
 
@@ -105,7 +107,7 @@ export function apiStartScript({ server }: MasterBoot, seconds: number): string 
   const start = `if [ -f ${masterPaths.masterEnv} ]; then set -a; . ${masterPaths.masterEnv}; fi
 exec /programs/openshift start master api --config=${masterPaths.masterConfig} --loglevel=1`;
   const ready = sh`KUBECONFIG=${masterPaths.adminKubeconfig} oc ${`--server=${server}`} --request-timeout=5s get --raw /healthz/ready`;
-  return startedUntil("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
+  return startAndWait("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
 }
 
 /** Prints numbers in KiB that add up to the memory used: peak RSS of each process, minus mapped files, plus all files. */

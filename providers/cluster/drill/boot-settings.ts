@@ -1,10 +1,10 @@
 /** Reads from archived configuration what an API server and an etcd member need to start in the sandbox. */
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
-import { certificatesOfFile } from "../master/certificates.ts";
+import { parsePemCertificates } from "../master/certificates.ts";
 import { masterPaths } from "../paths.ts";
 import { isIpLiteral } from "../../formats/addresses.ts";
-import { type ConfReader, etcdSettingsIn, hostAndPort } from "../../formats/etcd/conf.ts";
+import { type ConfReader, parseEtcdSettings, hostAndPort } from "../../formats/etcd/conf.ts";
 import { isAddress } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
@@ -74,15 +74,15 @@ const kubeconfigSchema = z.object({
   users: z.array(z.object({ name: z.string(), user: z.object({ "client-certificate-data": pem }) })),
 });
 
-const unusable = ({ host }: ArchivedFiles, path: string, seen: string): Refusal =>
+const unusableFileRefusal = ({ host }: ArchivedFiles, path: string, problem: string): Refusal =>
   new Refusal(
     "drill-failed",
-    `${host}: ${escapeControls(path)} in its archive ${seen}; look at that file on the host, and take a fresh backup`,
+    `${host}: ${escapeControls(path)} in its archive ${problem}; look at that file on the host, and take a fresh backup`,
   );
 
 function requiredText(files: ArchivedFiles, path: string): string {
   const text = files.read(path);
-  if (text === undefined) throw unusable(files, path, "is missing, or larger than 1 MiB");
+  if (text === undefined) throw unusableFileRefusal(files, path, "is missing, or larger than 1 MiB");
   return text;
 }
 
@@ -94,11 +94,11 @@ function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): 
     value = parse(text, { uniqueKeys: false, merge: true, logLevel: "error" });
   } catch (error) {
     const line = error instanceof YAMLParseError ? ` (line ${error.linePos?.[0].line ?? 1})` : "";
-    throw unusable(files, path, `is no YAML${line}`);
+    throw unusableFileRefusal(files, path, `is no YAML${line}`);
   }
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
-  throw unusable(files, path, `has no usable ${error.issues[0]?.path.join(".") || "content"}`);
+  throw unusableFileRefusal(files, path, `has no usable ${error.issues[0]?.path.join(".") || "content"}`);
 }
 
 function currentContextOf(files: ArchivedFiles, path: string): { server: string } & MasterBoot["admin"] {
@@ -107,27 +107,27 @@ function currentContextOf(files: ArchivedFiles, path: string): { server: string 
   const { cluster } = config.clusters.find(({ name }) => name === context?.cluster) ?? {};
   const { user } = config.users.find(({ name }) => name === context?.user) ?? {};
   if (cluster === undefined || user === undefined || !url.safeParse(cluster.server).success)
-    throw unusable(files, path, "has no server and user in its current-context");
-  const authority = cluster["certificate-authority-data"];
-  return { server: cluster.server, authority, certificate: user["client-certificate-data"] };
+    throw unusableFileRefusal(files, path, "has no server and user in its current-context");
+  const ca = cluster["certificate-authority-data"];
+  return { server: cluster.server, authority: ca, certificate: user["client-certificate-data"] };
 }
 
 const hostOfUrl = (text: string | null | undefined): string => hostAndPort(text ?? "")?.host ?? "";
 
 /** Checks whether an address must be assigned to an interface, which excludes wildcard and loopback addresses. */
-const isOwnAddress = (host: string): boolean =>
+const isInterfaceAddress = (host: string): boolean =>
   isIpLiteral(host) && isAddress(host) && !/^(?:0\.0\.0\.0|127\..*|(?:0:){7}[01])$/.test(host);
 
 /** @throws Refusal that reports the unusable file and key */
-export function masterBootOf(files: ArchivedFiles): MasterBoot {
+export function readMasterBoot(files: ArchivedFiles): MasterBoot {
   const config = readYaml(files, masterPaths.masterConfig, masterConfigSchema);
   const { server } = currentContextOf(files, config.masterClients.openshiftLoopbackKubeConfig);
-  const bound = [config.servingInfo.bindAddress, config.dnsConfig?.bindAddress, server].map(hostOfUrl);
+  const bindHosts = [config.servingInfo.bindAddress, config.dnsConfig?.bindAddress, server].map(hostOfUrl);
   const prefix = config.etcdStorageConfig?.kubernetesStoragePrefix || "kubernetes.io";
   return {
     files,
     server,
-    addresses: [...bound, config.kubernetesMasterConfig?.masterIP ?? ""].filter(isOwnAddress),
+    addresses: [...bindHosts, config.kubernetesMasterConfig?.masterIP ?? ""].filter(isInterfaceAddress),
     serving: config.servingInfo,
     etcd: config.etcdClientInfo,
     prefix: `/${prefix.replace(/^\/|\/$/g, "")}/`,
@@ -136,15 +136,15 @@ export function masterBootOf(files: ArchivedFiles): MasterBoot {
 }
 
 /** @throws Refusal that reports the unusable file and key */
-export function memberBootOf(files: ArchivedFiles, reader: ConfReader): MemberBoot {
+export function readMemberBoot(files: ArchivedFiles, reader: ConfReader): MemberBoot {
   const conf = requiredText(files, masterPaths.etcdConf);
   const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
-    etcdSettingsIn(conf, reader),
+    parseEtcdSettings(conf, reader),
   );
   const missing = ["ETCD_NAME", "ETCD_LISTEN_CLIENT_URLS", "ETCD_INITIAL_ADVERTISE_PEER_URLS"].find(
     (key) => !settings[key],
   );
-  if (missing !== undefined) throw unusable(files, masterPaths.etcdConf, `does not set ${missing}`);
+  if (missing !== undefined) throw unusableFileRefusal(files, masterPaths.etcdConf, `does not set ${missing}`);
   return { files, settings };
 }
 
@@ -155,37 +155,39 @@ const ownUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
 
 /** Finds the master's etcd URL for this member, by matching its host against the member's settings or certificate. */
 export function urlOfMember(master: MasterBoot, member: MemberBoot): string | undefined {
-  const own = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, ownUrlKeys)];
-  const [certificate] = certificatesOfFile(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
+  const memberNames = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, ownUrlKeys)];
+  const [certificate] = parsePemCertificates(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
   const { urls } = master.etcd;
   return (
-    urls.find((candidate) => own.includes(hostOfUrl(candidate))) ??
+    urls.find((candidate) => memberNames.includes(hostOfUrl(candidate))) ??
     urls.find((candidate) => certificate?.checkHost(hostOfUrl(candidate)) !== undefined)
   );
 }
 
 /** A reserved address with no route in the sandbox, so the other members appear down, as in a real restore. */
-const nowhere = "240.0.0.1";
+const unroutableAddress = "240.0.0.1";
 
 /** Returns the sandbox's IP addresses and its /etc/hosts. @param memberUrl the result of `urlOfMember` */
-export function networkOfBoot(
+export function planSandboxNetwork(
   master: MasterBoot,
   member: MemberBoot,
   memberUrl: string,
 ): { addresses: string[]; hosts: string } {
-  const ofMember = [hostOfUrl(memberUrl), ...hostsInSettings(member, ownUrlKeys)];
-  const memberAddress = [...hostsInSettings(member, /^ETCD_LISTEN_CLIENT_URLS$/), ...ofMember].find(isOwnAddress);
+  const memberHosts = [hostOfUrl(memberUrl), ...hostsInSettings(member, ownUrlKeys)];
+  const memberAddress = [...hostsInSettings(member, /^ETCD_LISTEN_CLIENT_URLS$/), ...memberHosts].find(
+    isInterfaceAddress,
+  );
   const masterAddress = master.addresses[0];
   // A later entry replaces an earlier one with the same name.
   const byName = new Map([
-    ...master.etcd.urls.map((other) => [hostOfUrl(other), nowhere] as const),
+    ...master.etcd.urls.map((other) => [hostOfUrl(other), unroutableAddress] as const),
     [hostOfUrl(master.server), masterAddress ?? "127.0.0.1"],
-    ...ofMember.map((name) => [name, memberAddress ?? "127.0.0.1"] as const),
+    ...memberHosts.map((name) => [name, memberAddress ?? "127.0.0.1"] as const),
     ["localhost", "127.0.0.1"],
   ]);
-  const named = [...byName].filter(([name]) => isAddress(name) && !isIpLiteral(name));
+  const entries = [...byName].filter(([name]) => isAddress(name) && !isIpLiteral(name));
   return {
-    addresses: [...new Set([...master.addresses, ...ofMember.filter(isOwnAddress)])],
-    hosts: named.map(([name, address]) => `${address} ${name}\n`).join(""),
+    addresses: [...new Set([...master.addresses, ...memberHosts.filter(isInterfaceAddress)])],
+    hosts: entries.map(([name, address]) => `${address} ${name}\n`).join(""),
   };
 }

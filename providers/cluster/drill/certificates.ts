@@ -1,6 +1,6 @@
 /** Checks that the certificates and keys in a backup set match each other and the set's etcd snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
-import { certificatesOfFile } from "../master/certificates.ts";
+import { parsePemCertificates } from "../master/certificates.ts";
 import { masterPaths } from "../paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -13,13 +13,14 @@ interface CertificateFile {
   readonly all: readonly X509Certificate[] | undefined;
 }
 
-const mostInBundle = 500;
+const maxPerBundle = 500;
 
-const placed = (host: string, path: string, text: string | undefined): CertificateFile => ({
+const toCertificateFile = (host: string, path: string, text: string | undefined): CertificateFile => ({
   place: `${escapeControls(path)} of ${host}`,
-  all: text === undefined ? undefined : certificatesOfFile(text).slice(0, mostInBundle),
+  all: text === undefined ? undefined : parsePemCertificates(text).slice(0, maxPerBundle),
 });
-const fileIn = (files: ArchivedFiles, path = ""): CertificateFile => placed(files.host, path, files.read(path));
+const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =>
+  toCertificateFile(files.host, path, files.read(path));
 
 /** Extracts the common name, such as `openshift-signer@1543`. */
 const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
@@ -27,14 +28,18 @@ const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{
 const remedy = "mend it on that host, and take a fresh backup";
 
 /** @param now milliseconds since the epoch @throws Refusal if two files do not match, or a certificate has expired */
-export function requireAuthorities(master: MasterBoot, { files, settings }: MemberBoot, now: number): void {
+export function requireMatchingCas(master: MasterBoot, { files, settings }: MemberBoot, now: number): void {
   const own = master.files;
   const inKubeconfig = (text: string): CertificateFile =>
-    placed(own.host, masterPaths.adminKubeconfig, text || undefined);
-  requireSigned(inKubeconfig(master.admin.certificate), fileIn(own, master.serving.clientCA), now);
-  requireSigned(fileIn(own, master.serving.certFile), inKubeconfig(master.admin.authority), now);
-  requireSigned(fileIn(files, settings["ETCD_CERT_FILE"]), fileIn(own, master.etcd.ca), now);
-  requireSigned(fileIn(own, master.etcd.certFile), fileIn(files, settings["ETCD_TRUSTED_CA_FILE"]), now);
+    toCertificateFile(own.host, masterPaths.adminKubeconfig, text || undefined);
+  requireSigned(inKubeconfig(master.admin.certificate), readCertificateFile(own, master.serving.clientCA), now);
+  requireSigned(readCertificateFile(own, master.serving.certFile), inKubeconfig(master.admin.authority), now);
+  requireSigned(readCertificateFile(files, settings["ETCD_CERT_FILE"]), readCertificateFile(own, master.etcd.ca), now);
+  requireSigned(
+    readCertificateFile(own, master.etcd.certFile),
+    readCertificateFile(files, settings["ETCD_TRUSTED_CA_FILE"]),
+    now,
+  );
   requireKeyOf(own, masterPaths.masterCa, "/etc/origin/master/ca.key");
   requireKeyOf(files, "/etc/etcd/ca/ca.crt", "/etc/etcd/ca/ca.key");
 }
@@ -48,8 +53,8 @@ function requireSigned(file: CertificateFile, trusted: CertificateFile, now: num
   // The certificates after the first may be intermediate CAs.
   const chain = file.all.slice(0, 10);
   const gap = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
-  const signers = trusted.all.filter((authority) =>
-    chain.slice(0, gap < 0 ? undefined : gap).some((link) => link.verify(authority.publicKey)),
+  const signers = trusted.all.filter((ca) =>
+    chain.slice(0, gap < 0 ? undefined : gap).some((link) => link.verify(ca.publicKey)),
   );
   if (signers.length === 0)
     throw new Refusal(
@@ -60,17 +65,17 @@ function requireSigned(file: CertificateFile, trusted: CertificateFile, now: num
   requireValid(trusted, signers, now);
 }
 
-function requireValid({ place }: CertificateFile, any: readonly X509Certificate[], now: number): void {
-  const end = Math.max(...any.map(({ validTo }) => Date.parse(validTo)));
-  if (end < now)
+function requireValid({ place }: CertificateFile, certificates: readonly X509Certificate[], now: number): void {
+  const expiry = Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
+  if (expiry < now)
     throw new Refusal(
       "backup-authority",
-      `the certificate in ${place} ended on ${new Date(end).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
+      `the certificate in ${place} ended on ${new Date(expiry).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
     );
 }
 
 function requireKeyOf(files: ArchivedFiles, certificatePath: string, keyPath: string): void {
-  const [{ place, all }, key] = [fileIn(files, certificatePath), files.read(keyPath)];
+  const [{ place, all }, key] = [readCertificateFile(files, certificatePath), files.read(keyPath)];
   if (all === undefined || key === undefined || all.some((certificate) => isKeyOf(certificate, key))) return;
   throw new Refusal(
     "backup-authority",
@@ -91,17 +96,17 @@ function isKeyOf(certificate: X509Certificate, key: string): boolean {
  * @param published the ConfigMap from the restored etcd; it has no readable certificate if ConfigMaps are encrypted
  * @throws Refusal if the master's archive has none of those CAs
  */
-export function requireSnapshotOf(master: MasterBoot, published: string, snapshot: string): void {
-  const theirs = certificatesOfFile(published);
+export function requireSameCluster(master: MasterBoot, published: string, snapshot: string): void {
+  const snapshotCas = parsePemCertificates(published);
   const paths = [
     master.serving.clientCA,
     ...["ca-bundle", "front-proxy-ca"].map((name) => `/etc/origin/master/${name}.crt`),
   ];
-  const ours = paths.flatMap((path) => fileIn(master.files, path).all ?? []);
-  if (theirs.length === 0 || ours.length === 0) return;
-  if (theirs.some(({ publicKey }) => ours.some((own) => own.publicKey.equals(publicKey)))) return;
+  const archiveCas = paths.flatMap((path) => readCertificateFile(master.files, path).all ?? []);
+  if (snapshotCas.length === 0 || archiveCas.length === 0) return;
+  if (snapshotCas.some(({ publicKey }) => archiveCas.some((own) => own.publicKey.equals(publicKey)))) return;
   throw new Refusal(
     "backup-foreign",
-    `${snapshot} is a snapshot of another cluster: its APIs trusted a "${commonName(theirs[0]?.subject)}" that the archive of ${master.files.host} does not have; give each cluster a backup.archive of its own, and take a fresh backup`,
+    `${snapshot} is a snapshot of another cluster: its APIs trusted a "${commonName(snapshotCas[0]?.subject)}" that the archive of ${master.files.host} does not have; give each cluster a backup.archive of its own, and take a fresh backup`,
   );
 }

@@ -1,8 +1,8 @@
 /** Counts the API objects of each kind. The same script queries the restored copy and the live cluster. */
 import { clusterShell } from "../api/oc-environment.ts";
-import { partLines, partWord } from "../host/facts.ts";
+import { partLines, partTrimmed } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
-import { lastWordsIn } from "../master/crash-log.ts";
+import { lastErrorIn } from "../master/crash-log.ts";
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 
@@ -29,7 +29,7 @@ const countedKinds = {
 } as const;
 
 /** The timeout for counting all kinds. */
-export const countingSeconds = 900;
+export const countTimeoutSeconds = 900;
 
 /** Prints only the number of objects of each kind. @param server overrides the server in admin.kubeconfig */
 export const objectsProbe = (server?: string): string =>
@@ -51,24 +51,24 @@ export interface CountedObjects {
 
 export function parseObjects(stdout: string): CountedObjects | Unreachable {
   const parts = parseFramedOutput(stdout);
-  const cluster = partWord(parts.get("cluster"));
+  const cluster = partTrimmed(parts.get("cluster"));
   if (!/^[0-9a-f-]{36}$/.test(cluster))
-    return { unreachable: lastWordsIn(partWord(parts.get("silent"))) || "no answer" };
+    return { unreachable: lastErrorIn(partTrimmed(parts.get("silent"))) || "no answer" };
   const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
-  for (const [kind, asked] of Object.entries(countedKinds)) {
-    const lines = partLines(parts.get(asked));
+  for (const [kind, resource] of Object.entries(countedKinds)) {
+    const lines = partLines(parts.get(resource));
     const [rows = "", exit] = lines.slice(-2).reverse();
-    const said = lines.slice(0, -2).join("\n");
+    const errors = lines.slice(0, -2).join("\n");
     if (exit === "exit 0" && /^\d{1,9}$/.test(rows)) counts[kind] = Number(rows);
-    else if (!said.includes("doesn't have a resource type")) unread[kind] = lastWordsIn(said) || "no answer";
+    else if (!errors.includes("doesn't have a resource type")) unread[kind] = lastErrorIn(errors) || "no answer";
   }
   return { cluster, counts, unread };
 }
 
 /** Describes each kind that the restored API failed to list, or that only the live cluster serves. */
-export const unreadKinds = (booted: CountedObjects, today: CountedObjects | undefined): string[] =>
+export const describeUnreadKinds = (booted: CountedObjects, live: CountedObjects | undefined): string[] =>
   Object.keys(countedKinds).flatMap((kind) => {
-    const isMissing = !(kind in booted.counts) && today !== undefined && kind in today.counts;
-    const why = booted.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
-    return why === undefined ? [] : `${kind} (${why})`;
+    const isMissing = !(kind in booted.counts) && live !== undefined && kind in live.counts;
+    const reason = booted.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
+    return reason === undefined ? [] : `${kind} (${reason})`;
   });

@@ -9,23 +9,23 @@ export type DrillProgram = keyof typeof drillPrograms;
 export const drillProgramNames = Object.keys(drillPrograms) as readonly DrillProgram[];
 
 /** The folder for copied binaries in `backup.archive`. The name cannot collide with a host name. */
-export const keptProgramsFolder = "_programs";
+export const programCacheFolder = "_programs";
 
 /** The size limit in bytes. The largest binary of OpenShift 3.11 is about a third of this size. */
-const largestProgram = 2 ** 30;
+const maxProgramBytes = 2 ** 30;
 
 /**
  * Returns shell code that sets $path. `oc`, and the binaries of an etcd that runs as a service, are on the host itself.
  * The others are found through /proc of the process that listens on the port, which works with any container runtime.
  */
-function findProgram(name: DrillProgram): string {
-  const fail = (why: string): string => `{ echo "${why}" >&2; exit 1; }`;
+function findProgramShell(name: DrillProgram): string {
+  const fail = (message: string): string => `{ echo "${message}" >&2; exit 1; }`;
   if (name === "oc") return `path=$(command -v oc) || ${fail("there is no oc")}`;
-  const begin =
+  const setup =
     name === "openshift"
       ? `${apiPortShell}\nport=$(api_port); path=`
       : `port=2379; path=$(systemctl is-active --quiet ${etcdUnit}.service && command -v ${name})`;
-  return String.raw`${begin}
+  return String.raw`${setup}
 if [ -z "$path" ]; then
   pid=$(ss -ltnp "sport = :$port" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
   [ -n "$pid" ] || ${fail("no process is seen to listen on port $port")}
@@ -39,11 +39,11 @@ fi
 
 /** Prints the binary's size and hash, for `parseSizeAndHash`. */
 export const programProbe = (name: DrillProgram): string =>
-  `${findProgram(name)}\necho "bytes $(stat -Lc %s "$path")"; echo "sha256 $(sha256sum <"$path" | cut -c 1-64)"`;
+  `${findProgramShell(name)}\necho "bytes $(stat -Lc %s "$path")"; echo "sha256 $(sha256sum <"$path" | cut -c 1-64)"`;
 
-export const programCopyScript = (name: DrillProgram): string => `${findProgram(name)}\ncat -- "$path"`;
+export const programCopyScript = (name: DrillProgram): string => `${findProgramShell(name)}\ncat -- "$path"`;
 
 export function requireProgramSize(name: DrillProgram, bytes: number): void {
-  if (bytes > largestProgram)
+  if (bytes > maxProgramBytes)
     throw new Refusal("answer-not-understood", `its ${name} has ${bytes} bytes, more than 1 GiB`);
 }

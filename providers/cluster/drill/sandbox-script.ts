@@ -14,7 +14,7 @@ export const sandboxTools = ["unshare", "mount", "umount", "pivot_root", "ip", "
 export const sandboxPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
 /** The local folders that the sandbox may read: programs and libraries. */
-export const lentPaths: readonly string[] = [
+export const sandboxMountPaths: readonly string[] = [
   ...["bin", "sbin", "lib", "lib64"].flatMap((name) => [`/${name}`, `/usr/${name}`]),
   ...["/usr/libexec", "/usr/share", "/etc/alternatives"],
 ];
@@ -29,12 +29,12 @@ export interface SandboxLayout {
 }
 
 /** Only this many bytes from the end of a command's output are returned. */
-export const mostSandboxOutput = 65_536;
+export const maxSandboxOutput = 65_536;
 
 /** Reads one base64 script per line from descriptor 3, runs it, and prints its exit status and base64 output. */
-const serveCommands = String.raw`{ echo 0; while IFS= read -r line; do
+const commandLoopShell = String.raw`{ echo 0; while IFS= read -r line; do
   ( eval "$(printf %s "$line" | base64 -d)" ) </dev/null >/drill/output 2>&1; code=$?
-  printf '%s %s\n' "$code" "$(tail -c ${mostSandboxOutput} /drill/output | base64 -w0)"; rm -f /drill/output
+  printf '%s %s\n' "$code" "$(tail -c ${maxSandboxOutput} /drill/output | base64 -w0)"; rm -f /drill/output
 done; } <&3 3<&- 2>/dev/null &
 exec cat >/dev/null 2>&1`;
 
@@ -47,7 +47,7 @@ export function sandboxScript({ bytes, addresses, programs }: SandboxLayout): st
     "set -eu; umask 077",
     sh`mount -t tmpfs -o ${`mode=700,size=${bytes}`} drill /sys; cd /sys; mkdir -p usr proc tmp run var/tmp var/log dev/shm drill old`,
     `share() { if [ -d "$1" ]; then mkdir -p ".$2"; else mkdir -p ".\${2%/*}"; : >".$2"; fi; mount --rbind "$1" ".$2"; }
-for path in ${lentPaths.join(" ")} /dev/null /dev/zero /dev/random /dev/urandom; do
+for path in ${sandboxMountPaths.join(" ")} /dev/null /dev/zero /dev/random /dev/urandom; do
   if [ -L $path ]; then cp -P $path .$path; elif [ -e $path ]; then share $path $path; fi
 done`,
     ...Object.entries(programs).map(([name, file]) => sh`share ${file} ${`/programs/${name}`}`),
@@ -59,12 +59,12 @@ echo 0 >proc/sys/net/ipv4/ip_unprivileged_port_start
 pivot_root . old; cd /; umount -l /old; rmdir /old
 mounts=$(cut -d ' ' -f 5 /proc/self/mountinfo | grep -vx /)
 printf '%s\\n' "$mounts" | while IFS= read -r path; do mount -o remount,bind,ro "$(printf %b "$path")"; done`,
-    sh`exec unshare --user sh -c ${serveCommands}`,
+    sh`exec unshare --user sh -c ${commandLoopShell}`,
   ].join("\n");
 }
 
 /** Runs first in the sandbox, and prints one line for each gap in its isolation. */
-export const opennessProbe = String.raw`links=$(ip -o link show up) && routes=$(ip -o route show table all) || echo "its network cannot be listed"
+export const isolationProbe = String.raw`links=$(ip -o link show up) && routes=$(ip -o route show table all) || echo "its network cannot be listed"
 printf '%s\n' "$links" | grep -v '^[0-9]*: lo: '
 printf '%s\n' "$routes" | grep -v ' dev lo '
 grep -q '^CapPrm:[[:space:]]*0*$' /proc/self/status || echo "its processes have capabilities"

@@ -9,7 +9,7 @@ export interface EtcdBinary {
 }
 
 /** The binaries that a test restore runs. */
-export interface RehearsalPrograms {
+export interface TestRestorePrograms {
   readonly version: string;
   readonly etcd: string;
   readonly etcdctl: string;
@@ -37,7 +37,7 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
   return stdout.split("\n").flatMap((line) => {
     const [, program, version = "", path = ""] = /^(etcd|etcdctl|etcdutl) (\S{1,40}) (\/[ -~]+)$/.exec(line) ?? [];
     if (program !== "etcd" && program !== "etcdctl" && program !== "etcdutl") return [];
-    return [{ program, version: releaseOf(version) === undefined ? "" : version, path }];
+    return [{ program, version: parseRelease(version) === undefined ? "" : version, path }];
   });
 }
 
@@ -52,37 +52,39 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
 export function chooseEtcd(
   binaries: readonly EtcdBinary[],
   cluster: string,
-  at: string,
-): RehearsalPrograms | { why: string } {
-  const wanted = releaseOf(cluster);
+  machine: string,
+): TestRestorePrograms | { why: string } {
+  const wanted = parseRelease(cluster);
   if (wanted === undefined)
     throw new Refusal("answer-not-understood", `etcd's version "${cluster.slice(0, 40)}" is not like 3.4.23`);
   const etcds = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
-  const remedy = `install etcd ${wanted.text} or later on ${at}`;
+  const remedy = `install etcd ${wanted.text} or later on ${machine}`;
   const [first] = etcds;
-  if (first === undefined) return { why: `no etcd on ${at}: install etcd ${wanted.text} or later` };
-  const able = etcds
-    .filter(({ version }) => releaseOf(version)?.major === wanted.major && minorNumber(version) >= wanted.minor)
+  if (first === undefined) return { why: `no etcd on ${machine}: install etcd ${wanted.text} or later` };
+  const compatible = etcds
+    .filter(({ version }) => parseRelease(version)?.major === wanted.major && minorNumber(version) >= wanted.minor)
     .toSorted((a, b) => minorNumber(a.version) - minorNumber(b.version));
-  const [best] = able;
+  const [best] = compatible;
   if (best === undefined) {
-    const other = releaseOf(first.version)?.major !== wanted.major;
+    const isOtherMajor = parseRelease(first.version)?.major !== wanted.major;
     return {
-      why: `etcd ${first.version} on ${at} is ${other ? "of another major release" : "older"} than the cluster's ${cluster}: ${remedy}`,
+      why: `etcd ${first.version} on ${machine} is ${isOtherMajor ? "of another major release" : "older"} than the cluster's ${cluster}: ${remedy}`,
     };
   }
-  const sets = able.flatMap((etcd) => programsBeside(etcd, binaries) ?? []);
+  const sets = compatible.flatMap((etcd) => findMatchingTools(etcd, binaries) ?? []);
   const tools = minorNumber(best.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
-  return sets[0] ?? { why: `etcd ${best.version} on ${at} has no ${tools} of its own release: install ${tools} there` };
+  return (
+    sets[0] ?? { why: `etcd ${best.version} on ${machine} has no ${tools} of its own release: install ${tools} there` }
+  );
 }
 
-function programsBeside(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): RehearsalPrograms | undefined {
+function findMatchingTools(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): TestRestorePrograms | undefined {
   const folder = etcd.path.slice(0, etcd.path.lastIndexOf("/"));
-  const beside = ({ path }: EtcdBinary) => (path.startsWith(`${folder}/`) ? 0 : 1);
+  const folderRank = ({ path }: EtcdBinary) => (path.startsWith(`${folder}/`) ? 0 : 1);
   const tool = (wanted: EtcdBinary["program"]) =>
     binaries
       .filter(({ program, version }) => program === wanted && version !== "" && sameMinor(version, etcd.version))
-      .toSorted((a, b) => beside(a) - beside(b))[0]?.path;
+      .toSorted((a, b) => folderRank(a) - folderRank(b))[0]?.path;
   const [etcdctl, etcdutl] = [tool("etcdctl"), tool("etcdutl")];
   const restorer = minorNumber(etcd.version) >= 6 ? etcdutl : (etcdutl ?? etcdctl);
   return etcdctl === undefined || restorer === undefined
@@ -90,11 +92,11 @@ function programsBeside(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): Rehe
     : { version: etcd.version, etcd: etcd.path, etcdctl, restorer };
 }
 
-const sameMinor = (a: string, b: string): boolean => releaseOf(a)?.text === releaseOf(b)?.text;
-const minorNumber = (version: string): number => releaseOf(version)?.minor ?? -1;
+const sameMinor = (a: string, b: string): boolean => parseRelease(a)?.text === parseRelease(b)?.text;
+const minorNumber = (version: string): number => parseRelease(version)?.minor ?? -1;
 
 /** Parses a version such as `3.4.23` or `3.6.0-rc.1`. Returns undefined if it is not valid. */
-function releaseOf(version: string): { major: number; minor: number; text: string } | undefined {
+function parseRelease(version: string): { major: number; minor: number; text: string } | undefined {
   const [, major, minor] = /^(\d{1,4})\.(\d{1,4})\.\d{1,6}(?:[-+][0-9A-Za-z.+-]*)?$/.exec(version) ?? [];
   return major === undefined || minor === undefined
     ? undefined

@@ -3,18 +3,18 @@ import { groupBy } from "../../formats/collections.ts";
 import {
   type EndpointHash,
   type EndpointStatus,
-  isNotOffered,
-  jsonListIn,
+  isUnsupportedCommand,
+  findJsonList,
   parseEndpointStatus,
   parseHashes,
-  reasonIn,
+  findEtcdctlError,
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
-import { largestLag } from "./quorum.ts";
-import { etcdShell, memberCertificates } from "./shell.ts";
+import { maxMemberLag } from "./quorum.ts";
+import { etcdShell, memberCertificateOptions } from "./shell.ts";
 
 /** A member to query: its hexadecimal id, and the client URL at its declared address. */
 export interface MemberAddress {
@@ -44,23 +44,23 @@ export const isSurvey = (survey: MemberSurvey | Unknown | undefined): survey is 
   survey !== undefined && "members" in survey;
 
 /** The timeouts in seconds. Hashing takes longer because it reads all data. */
-const answerSeconds = { status: 6, hash: 30 };
+const queryTimeouts = { status: 6, hash: 30 };
 
 /**
  * Queries each member separately and in parallel, so that a dead member does not affect the other results.
  * @param address the address of the host that runs the script
  * @param revision the revision to hash; if undefined, the script queries the status instead
  */
-export function surveyScript(address: string, urls: readonly string[], at?: string): string {
-  const what = at === undefined ? "status" : "hash";
-  const seconds = answerSeconds[what];
-  const words = at === undefined ? ["status"] : ["hashkv", "--rev", at];
+export function surveyScript(address: string, urls: readonly string[], revision?: string): string {
+  const query = revision === undefined ? "status" : "hash";
+  const seconds = queryTimeouts[query];
+  const args = revision === undefined ? ["status"] : ["hashkv", "--rev", revision];
   return withFramedOutput(`${etcdShell(address)}
 etcd_timeout=${seconds + 9}
-at() { url=$1; shift; in_etcd ETCDCTL_API=3 etcdctl ${memberCertificates} --endpoints "$url" --command-timeout ${seconds}s "$@"; }
+at() { url=$1; shift; in_etcd ETCDCTL_API=3 etcdctl ${memberCertificateOptions} --endpoints "$url" --command-timeout ${seconds}s "$@"; }
 # all write at the same time: a short answer is written in one piece
 say() { n=$1; shift; out=$("$@" 2>&1); c=$?; printf '\\n%s %s checked\\n%.2900s\\n::%s' "$mark" "$n" "$out" $c; }
-${urls.map((url, n) => sh`say ${`${what}:${n}`} at ${url} endpoint ${words} -w json &`).join("\n")}
+${urls.map((url, n) => sh`say ${`${query}:${n}`} at ${url} endpoint ${args} -w json &`).join("\n")}
 wait`);
 }
 
@@ -69,9 +69,9 @@ export function withStatus(
   members: Readonly<Record<string, MemberAddress>>,
   stdout: string,
 ): Record<string, SurveyedMember> {
-  return readSurveyAnswers(members, stdout, "status", (member, text) => {
-    const status = answerFromMember(member, parseEndpointStatus(jsonListIn(text)));
-    return { ...member, status, hash: undefined, seen: status === undefined ? reasonIn(text) : "" };
+  return parseSurveyParts(members, stdout, "status", (member, text) => {
+    const status = requireFromMember(member, parseEndpointStatus(findJsonList(text)));
+    return { ...member, status, hash: undefined, seen: status === undefined ? findEtcdctlError(text) : "" };
   });
 }
 
@@ -80,46 +80,46 @@ export function withHashes(
   members: Readonly<Record<string, SurveyedMember>>,
   stdout: string,
 ): Record<string, SurveyedMember> {
-  return readSurveyAnswers(members, stdout, "hash", (member, text) => {
-    if (isNotOffered(text)) return { ...member, hash: "none", seen: "" };
-    const hash = answerFromMember(member, parseHashes(jsonListIn(text)));
-    return { ...member, hash, seen: hash === undefined ? reasonIn(text) : "" };
+  return parseSurveyParts(members, stdout, "hash", (member, text) => {
+    if (isUnsupportedCommand(text)) return { ...member, hash: "none", seen: "" };
+    const hash = requireFromMember(member, parseHashes(findJsonList(text)));
+    return { ...member, hash, seen: hash === undefined ? findEtcdctlError(text) : "" };
   });
 }
 
-function readSurveyAnswers<T extends MemberAddress>(
+function parseSurveyParts<T extends MemberAddress>(
   members: Readonly<Record<string, T>>,
   stdout: string,
-  what: "status" | "hash",
+  query: "status" | "hash",
   read: (member: T, text: string) => SurveyedMember,
 ): Record<string, SurveyedMember> {
   const parts = parseFramedOutput(stdout);
   return Object.fromEntries(
     Object.entries(members).map(([name, member], n) => [
       name,
-      readMemberAnswer(member, parts.get(`${what}:${n}`), (text) => read(member, text)),
+      parseMemberPart(member, parts.get(`${query}:${n}`), (text) => read(member, text)),
     ]),
   );
 }
 
-function readMemberAnswer(
+function parseMemberPart(
   member: MemberAddress & Partial<SurveyedMember>,
   part: OutputPart | undefined,
   read: (text: string) => SurveyedMember,
 ): SurveyedMember {
   const { id, url, status } = member;
-  const nothing = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
-  if (part === undefined) return nothing("no answer");
+  const failure = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
+  if (part === undefined) return failure("no answer");
   try {
     return read(partUtf8(part));
   } catch (error) {
-    if (error instanceof Refusal) return nothing(escapeControls(error.message));
+    if (error instanceof Refusal) return failure(escapeControls(error.message));
     throw error;
   }
 }
 
 /** @throws Refusal if the response is from a different member */
-function answerFromMember<T extends { readonly memberId: string }>(
+function requireFromMember<T extends { readonly memberId: string }>(
   { id }: MemberAddress,
   list: readonly T[],
 ): T | undefined {
@@ -138,7 +138,7 @@ export function commonRevision(members: Readonly<Record<string, SurveyedMember>>
   const known = revisionsOf(Object.values(members));
   const [newest] = known.toSorted(descending);
   const common = known
-    .filter((revision) => newest !== undefined && newest - revision <= largestLag)
+    .filter((revision) => newest !== undefined && newest - revision <= maxMemberLag)
     .toSorted(descending);
   return String(common.at(-1) ?? "");
 }
@@ -149,10 +149,10 @@ const revisionsOf = (members: readonly SurveyedMember[]): bigint[] =>
 const descending = (first: bigint, second: bigint): number => (first > second ? -1 : first < second ? 1 : 0);
 
 /** Groups the members by data hash if their data differs. Returns an empty list if all have the same data. */
-export function differingData({ members }: MemberSurvey): { hash: string; names: readonly string[] }[] {
+export function groupsWithDifferentData({ members }: MemberSurvey): { hash: string; names: readonly string[] }[] {
   for (const compaction of compactionsOf(members)) {
-    const some = hashesOf(members).filter(({ hash }) => hash.compactRevision === compaction);
-    const groups = [...groupBy(some, ({ hash }) => hash.hash)];
+    const comparable = hashesOf(members).filter(({ hash }) => hash.compactRevision === compaction);
+    const groups = [...groupBy(comparable, ({ hash }) => hash.hash)];
     if (groups.length > 1) return groups.map(([hash, group]) => ({ hash, names: group.map(({ name }) => name) }));
   }
   return [];
@@ -169,14 +169,14 @@ export const compactionsOf = (members: MemberSurvey["members"]): string[] => [
 ];
 
 /** Checks whether a retry is unnecessary. The members of a healthy but busy cluster can differ for a moment. */
-export function isSettled(survey: MemberSurvey): boolean {
+export function isSurveyConclusive(survey: MemberSurvey): boolean {
   const all = Object.values(survey.members);
   const revisions = revisionsOf(all).toSorted(descending);
   const lag = (revisions[0] ?? 0n) - (revisions.at(-1) ?? 0n);
   return (
-    lag <= largestLag &&
+    lag <= maxMemberLag &&
     compactionsOf(survey.members).length <= 1 &&
-    differingData(survey).length === 0 &&
+    groupsWithDifferentData(survey).length === 0 &&
     !all.some(({ status, seen }) => status !== undefined && /revision/.test(seen))
   );
 }

@@ -21,7 +21,7 @@ export interface ObservedMember {
 }
 
 /** `leaving` has the names of the members to remove, and `acknowledge` the risks that the user accepted. */
-export interface RemovalQuestion {
+export interface MemberRemovalRequest {
   readonly members: readonly ObservedMember[];
   readonly leaving: readonly string[];
   readonly acknowledge: readonly string[];
@@ -69,41 +69,42 @@ export function faultTolerance(n: number): number {
 }
 
 /** How many revisions a remaining member may lag behind the newest. Followers always lag by a few. */
-export const largestLag = 1000n;
+export const maxMemberLag = 1000n;
 
 /**
  * Checks the final state and every step of a removal. Names that are not members are ignored, and nothing is checked if
  * no member is removed. It always refuses:
  * - to remove the last member, or a name that two members share;
- * - if a remaining member is unhealthy (unless `down`), unstarted, a learner, or more than `largestLag` behind;
+ * - if a remaining member is unhealthy (unless `down`), unstarted, a learner, or more than `maxMemberLag` behind;
  * - if any member has an alarm, or the members run different minor versions;
  * - if there is no quorum before or after a step, or the planned order needlessly loses all fault tolerance.
  *
  * Leaving fewer than three members, or an even number, must be acknowledged. The safest order at every step is: dead
  * members, learners, healthy followers, and the leader last. Ties keep their listed order.
  */
-export function decideRemovals(question: RemovalQuestion): RemovalDecision {
-  const { members, leaving, acknowledge, planned = [], counted = "master" } = question;
-  const going = members.filter((member) => leaving.includes(member.name));
+export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
+  const { members, leaving, acknowledge, planned = [], counted = "master" } = request;
+  const removing = members.filter((member) => leaving.includes(member.name));
   const staying = members.filter((member) => !leaving.includes(member.name));
   const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
-  if (going.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
-  const best = going.toSorted((first, second) => rank(first) - rank(second));
+  if (removing.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
+  const best = removing.toSorted((first, second) => removalRank(first) - removalRank(second));
   const order = best.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
   const stateAfter = (removed: number) => quorumState(membersWithout(members, order.slice(0, removed)));
   const removals = order.map(({ name, id }, n) => ({ name, id, before: stateAfter(n), after: stateAfter(n + 1) }));
-  const left = staying.filter((member) => !member.learner).length;
-  const noneLeft = "refusing to remove the last etcd member: the cluster's data would be gone; keep one master";
+  const remaining = staying.filter((member) => !member.learner).length;
+  const lastMemberMessage =
+    "refusing to remove the last etcd member: the cluster's data would be gone; keep one master";
   const reasons = [
-    ...ambiguousNames(going),
-    ...(left === 0 ? [new Refusal("last-member", noneLeft)] : []),
-    ...staying.flatMap(ailments),
-    ...laggards(members, staying),
-    ...members.flatMap(alarms),
-    ...severalVersions(members),
-    ...(left === 0 ? [] : lostQuorum(removals)),
-    ...exposures(members, order, best),
-    ...unacceptedRisks(left, counted, acknowledge),
+    ...duplicateNameRefusals(removing),
+    ...(remaining === 0 ? [new Refusal("last-member", lastMemberMessage)] : []),
+    ...staying.flatMap(healthRefusals),
+    ...lagRefusals(members, staying),
+    ...members.flatMap(alarmRefusals),
+    ...versionRefusals(members),
+    ...(remaining === 0 ? [] : quorumRefusals(removals)),
+    ...unsafeOrderRefusals(members, order, best),
+    ...memberCountRefusals(remaining, counted, acknowledge),
   ];
   if (reasons.length > 0) return { verdict: "refuse", removals: [], order: [], reasons, tolerance };
   return { verdict: "go", removals, order: removals.map(({ name }) => name), reasons, tolerance };
@@ -117,29 +118,29 @@ export function quorumState(members: readonly Pick<ObservedMember, "started" | "
 }
 
 /** A dead member is removed first, because it raises the quorum but cannot vote. */
-function rank(member: ObservedMember): number {
+function removalRank(member: ObservedMember): number {
   if (member.learner) return 1;
   if (!isStartedAndHealthy(member)) return 0;
   return member.leader ? 3 : 2;
 }
 
 function plannedPosition(planned: readonly string[], { name }: ObservedMember): number {
-  const at = planned.indexOf(name);
-  return at < 0 ? planned.length : at;
+  const index = planned.indexOf(name);
+  return index < 0 ? planned.length : index;
 }
 
 const isStartedAndHealthy = (member: Pick<ObservedMember, "started" | "healthy">): boolean =>
   member.started && member.healthy;
 
-const membersWithout = (members: readonly ObservedMember[], some: readonly ObservedMember[]): ObservedMember[] =>
-  members.filter((member) => !some.includes(member));
+const membersWithout = (members: readonly ObservedMember[], excluded: readonly ObservedMember[]): ObservedMember[] =>
+  members.filter((member) => !excluded.includes(member));
 
 const memberLabel = ({ name, id }: ObservedMember): string => `${name || "(no name)"} (${id})`;
 
-function ambiguousNames(going: readonly ObservedMember[]): Refusal[] {
-  const names = going.map((member) => member.name);
-  const twice = new Set(names.filter((name, index) => names.indexOf(name) !== index));
-  return [...twice].map(
+function duplicateNameRefusals(removing: readonly ObservedMember[]): Refusal[] {
+  const names = removing.map((member) => member.name);
+  const duplicates = new Set(names.filter((name, index) => names.indexOf(name) !== index));
+  return [...duplicates].map(
     (name) =>
       new Refusal(
         "member-named-twice",
@@ -149,7 +150,7 @@ function ambiguousNames(going: readonly ObservedMember[]): Refusal[] {
   );
 }
 
-function ailments(member: ObservedMember): Refusal[] {
+function healthRefusals(member: ObservedMember): Refusal[] {
   const refused = (code: RefusalCode, state: string, remedy: string) => [
     new Refusal(code, `refusing to remove a member while survivor ${memberLabel(member)} ${state}: ${remedy} first`, {
       about: member.id,
@@ -162,12 +163,12 @@ function ailments(member: ObservedMember): Refusal[] {
     : [];
 }
 
-function laggards(members: readonly ObservedMember[], staying: readonly ObservedMember[]): Refusal[] {
+function lagRefusals(members: readonly ObservedMember[], staying: readonly ObservedMember[]): Refusal[] {
   const revisions = members.flatMap(({ revision }) => (revision === "" ? [] : [BigInt(revision)]));
-  const newest = revisions.reduce((most, revision) => (revision > most ? revision : most), 0n);
+  const newest = revisions.reduce((max, revision) => (revision > max ? revision : max), 0n);
   return staying.flatMap((member) => {
     const lag = member.revision === "" ? 0n : newest - BigInt(member.revision);
-    if (lag <= largestLag) return [];
+    if (lag <= maxMemberLag) return [];
     return new Refusal(
       "survivor-behind",
       `refusing to remove a member while survivor ${memberLabel(member)} is ${lag} revisions behind the newest ` +
@@ -177,7 +178,7 @@ function laggards(members: readonly ObservedMember[], staying: readonly Observed
   });
 }
 
-function alarms(member: ObservedMember): Refusal[] {
+function alarmRefusals(member: ObservedMember): Refusal[] {
   if (member.alarms.length === 0) return [];
   return [
     new Refusal(
@@ -189,31 +190,31 @@ function alarms(member: ObservedMember): Refusal[] {
 }
 
 /** Checks whether the members run different minor versions. Different patch versions are compatible. */
-export const haveSeveralVersions = (members: readonly ObservedMember[]): boolean =>
+export const hasMixedVersions = (members: readonly ObservedMember[]): boolean =>
   new Set(members.flatMap(({ version }) => /^\d+\.\d+/.exec(version)?.[0] ?? [])).size > 1;
 
-function severalVersions(members: readonly ObservedMember[]): Refusal[] {
-  if (!haveSeveralVersions(members)) return [];
+function versionRefusals(members: readonly ObservedMember[]): Refusal[] {
+  if (!hasMixedVersions(members)) return [];
   const known = members.filter(({ version }) => version !== "");
-  const each = known.map((member) => `${memberLabel(member)} ${member.version}`).join(", ");
+  const versions = known.map((member) => `${memberLabel(member)} ${member.version}`).join(", ");
   return [
     new Refusal(
       "versions-differ",
-      `refusing to change membership while the etcd members run different versions (${each}): bring all to one version first`,
+      `refusing to change membership while the etcd members run different versions (${versions}): bring all to one version first`,
     ),
   ];
 }
 
 /** Reports only the first step that has no quorum before or after it, because later steps would fail the same way. */
-function lostQuorum(removals: readonly MemberRemoval[]): Refusal[] {
+function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
   for (const { name, before, after } of removals) {
-    const [when, short] = before.tolerance < 0 ? ["before", before] : ["after", after];
-    if (short.tolerance < 0)
+    const [when, state] = before.tolerance < 0 ? ["before", before] : ["after", after];
+    if (state.tolerance < 0)
       return [
         new Refusal(
           "quorum-lost-by-removal",
-          `refusing to remove ${name} from etcd: losing quorum: ${short.healthy} of ${short.members} members healthy, ` +
-            `quorum needs ${short.quorum} ${when} the removal; repair the unhealthy members first`,
+          `refusing to remove ${name} from etcd: losing quorum: ${state.healthy} of ${state.members} members healthy, ` +
+            `quorum needs ${state.quorum} ${when} the removal; repair the unhealthy members first`,
           { about: name },
         ),
       ];
@@ -222,7 +223,7 @@ function lostQuorum(removals: readonly MemberRemoval[]): Refusal[] {
 }
 
 /** Refuses a planned order that passes through a state without fault tolerance, if the best order does not. */
-function exposures(
+function unsafeOrderRefusals(
   members: readonly ObservedMember[],
   order: readonly ObservedMember[],
   best: readonly ObservedMember[],
@@ -245,16 +246,16 @@ function exposures(
 }
 
 /** Only the final member count is checked. Adopting members, or a temporary count between steps, is not a risk. */
-function unacceptedRisks(count: number, counted: string, acknowledge: readonly string[]): Refusal[] {
-  const left = count === 1 ? `1 ${counted} is` : `${count} ${counted}s are`;
-  const unlessAccepted = (name: "below-three-masters" | "even-members", why: string): Refusal[] => {
-    const text = `\`${name}\` is not acknowledged: ${why}; add it to acknowledge to accept that`;
+function memberCountRefusals(count: number, counted: string, acknowledge: readonly string[]): Refusal[] {
+  const remaining = count === 1 ? `1 ${counted} is` : `${count} ${counted}s are`;
+  const unlessAccepted = (name: "below-three-masters" | "even-members", reason: string): Refusal[] => {
+    const text = `\`${name}\` is not acknowledged: ${reason}; add it to acknowledge to accept that`;
     return acknowledge.includes(name) ? [] : [new Refusal(name, text, { risks: [name] })];
   };
-  const few = `only ${left} left, fewer than the three of a highly available cluster`;
-  const even = `${count} etcd members tolerate no more failures than ${count - 1}`;
+  const tooFewReason = `only ${remaining} left, fewer than the three of a highly available cluster`;
+  const evenReason = `${count} etcd members tolerate no more failures than ${count - 1}`;
   return [
-    ...(count > 0 && count < 3 ? unlessAccepted("below-three-masters", few) : []),
-    ...(count > 0 && count % 2 === 0 ? unlessAccepted("even-members", even) : []),
+    ...(count > 0 && count < 3 ? unlessAccepted("below-three-masters", tooFewReason) : []),
+    ...(count > 0 && count % 2 === 0 ? unlessAccepted("even-members", evenReason) : []),
   ];
 }

@@ -3,7 +3,7 @@ import { bracketIpv6 } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 import { adminEnvironment, certificateOptions } from "./command.ts";
 
-export const memberCertificates = certificateOptions(3).join(" ");
+export const memberCertificateOptions = certificateOptions(3).join(" ");
 
 export const clientUrl = (address: string): string => `https://${bracketIpv6(address)}:2379`;
 
@@ -19,12 +19,12 @@ if [ $via = none ] && command -v oc >/dev/null 2>&1; then via=oc-exec; fi
 in_etcd() { case $via in host) timeout "\${etcd_timeout:-15}" env "$@" ;;
   master-exec) timeout "\${etcd_timeout:-15}" /usr/local/bin/master-exec etcd etcd env "$@" ;;
   *) ${adminEnvironment} timeout "\${etcd_timeout:-15}" oc exec "master-etcd-$(hostname | tr A-Z a-z)" -n kube-system -c etcd -- env "$@" ;; esac; }
-e3() { in_etcd ETCDCTL_API=3 etcdctl ${memberCertificates} --endpoints ${endpoint} --command-timeout 6s "$@"; }
+e3() { in_etcd ETCDCTL_API=3 etcdctl ${memberCertificateOptions} --endpoints ${endpoint} --command-timeout 6s "$@"; }
 e2() { in_etcd ETCDCTL_API=2 etcdctl ${certificateOptions(2).join(" ")} --endpoints ${endpoint} "$@"; }`;
 }
 
 /** Queries the local member. Requires `etcdShell`. */
-export const etcdQuestions = `checked members e3 member list
+export const etcdQueries = `checked members e3 member list
 checked status e3 endpoint status -w json
 checked health e3 endpoint health
 checked alarms e3 alarm list`;

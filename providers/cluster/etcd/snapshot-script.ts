@@ -1,7 +1,7 @@
 /** The scripts that back up etcd's v3 and v2 data on a member's host. They leave no files behind in /var/lib/etcd. */
-import type { BackupPlace } from "../../formats/backup-names.ts";
+import type { BackupLocation } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { beginShell, countsShell, hashShell, packShell } from "../archive/shell.ts";
+import { beginBackupShell, countsShell, hashShell, packShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
@@ -17,7 +17,7 @@ export interface SnapshotSource {
 }
 
 /** Removes temporary files of killed runs if they are over an hour old (newer ones may be in use). Checks disk space. */
-const clearOld = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
+const cleanAndCheckSpace = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
 need=$(du -skx -- ${dataDirectory}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${dataDirectory}/member"
 room ${dataDirectory} "$need"; room "$folder" "$need"`;
 
@@ -25,19 +25,19 @@ room ${dataDirectory} "$need"; room "$folder" "$need"`;
  * Saves the snapshot, reads its status while the container can still see it, and then moves it out of etcd's folder.
  * The temporary file is created first, because old etcdctl versions in a container would make it world-readable.
  */
-export function snapshotScript(place: BackupPlace, source: SnapshotSource): string {
-  const scratch = `${dataDirectory}/openshift-masters-${source.run}.db`;
-  const save = etcdctlCommand(source.via, 3, ["snapshot", "save", scratch], source);
-  const status = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", scratch], { pod: source.pod });
+export function snapshotScript(place: BackupLocation, source: SnapshotSource): string {
+  const tempPath = `${dataDirectory}/openshift-masters-${source.run}.db`;
+  const save = etcdctlCommand(source.via, 3, ["snapshot", "save", tempPath], source);
+  const status = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", tempPath], { pod: source.pod });
   return [
-    beginShell(place, [scratch, `${scratch}.part`]),
-    clearOld,
-    sh`: >${scratch}.part`,
+    beginBackupShell(place, [tempPath, `${tempPath}.part`]),
+    cleanAndCheckSpace,
+    sh`: >${tempPath}.part`,
     `${save} >"$work/said" 2>&1; code=$?`,
-    sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${scratch} ] && [ ! -L ${scratch} ] || {
+    sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${tempPath} ] && [ ! -L ${tempPath} ] || {
   tail -n 6 "$work/said" >&2; die "etcdctl (exit $code) did not say that the snapshot is saved, or it is not there"; }`,
     `status=$(${status} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "snapshot status did not take it for a snapshot"; }`,
-    sh`mv -fT -- ${scratch} "$part" || die "the snapshot cannot be moved out of ${dataDirectory}"`,
+    sh`mv -fT -- ${tempPath} "$part" || die "the snapshot cannot be moved out of ${dataDirectory}"`,
     hashShell,
     String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
   ].join("\n");
@@ -47,19 +47,19 @@ export function snapshotScript(place: BackupPlace, source: SnapshotSource): stri
  * The v2 `backup` command rewrites the ids, so etcd starts from the backup as a new single-member cluster. etcd 3.2
  * backs up only the v2 data. To start from it, add the database of a snapshot that is at least as recent.
  */
-export function v2BackupScript(place: BackupPlace, source: Omit<SnapshotSource, "endpoint">): string {
-  const scratch = `${dataDirectory}/openshift-masters-${source.run}-v2`;
-  const args = ["backup", "--data-dir", dataDirectory, "--backup-dir", scratch];
+export function v2BackupScript(place: BackupLocation, source: Omit<SnapshotSource, "endpoint">): string {
+  const tempPath = `${dataDirectory}/openshift-masters-${source.run}-v2`;
+  const args = ["backup", "--data-dir", dataDirectory, "--backup-dir", tempPath];
   const backup = etcdctlCommand(source.via, 2, args, { pod: source.pod });
   return [
-    beginShell(place, [scratch]),
+    beginBackupShell(place, [tempPath]),
     packShell,
-    clearOld,
-    sh`mkdir -- ${scratch} || die "${scratch} cannot be made"`,
+    cleanAndCheckSpace,
+    sh`mkdir -- ${tempPath} || die "${tempPath} cannot be made"`,
     `{ ${backup}; echo "exit $?"; } 2>&1 | tail -n 6 >"$work/backup"`,
-    sh`grep -qx 'exit 0' "$work/backup" && [ -d ${scratch}/member/snap ] && [ -n "$(find ${scratch}/member/wal -name '*.wal' -size +0)" ] || {
+    sh`grep -qx 'exit 0' "$work/backup" && [ -d ${tempPath}/member/snap ] && [ -n "$(find ${tempPath}/member/wal -name '*.wal' -size +0)" ] || {
   cat "$work/backup" >&2; die "etcdctl backup left no member folder with a log"; }
-pack -C ${scratch} member`,
+pack -C ${tempPath} member`,
     hashShell,
     countsShell,
   ].join("\n");

@@ -6,9 +6,9 @@
 import { quote, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
-import type { RehearsalPrograms } from "./binaries.ts";
+import type { TestRestorePrograms } from "./binaries.ts";
 
-export interface RehearsalScriptOptions extends RehearsalPrograms {
+export interface TestRestoreScriptOptions extends TestRestorePrograms {
   readonly bytes: number;
   readonly sha256: string;
   /** The revision at which the keys are counted, as a decimal number. */
@@ -18,7 +18,7 @@ export interface RehearsalScriptOptions extends RehearsalPrograms {
 const MiB = 1024 * 1024;
 
 /** Timeouts are in seconds. Their sum must stay below one hour, after which another run removes the temporary folder. */
-export interface RehearsalLimits {
+export interface TestRestoreLimits {
   /** The free disk space required, in bytes: for the snapshot, its restored copy and etcd's own files. */
   readonly room: number;
   /** The memory limit per process, in bytes. It sets RLIMIT_DATA, as RLIMIT_AS would count etcd's mapped database. */
@@ -33,13 +33,13 @@ export interface RehearsalLimits {
 }
 
 /** @throws Refusal if the size exceeds etcd's own limit of 8 GiB */
-export function rehearsalLimits(bytes: number): RehearsalLimits {
+export function testRestoreLimits(bytes: number): TestRestoreLimits {
   if (!Number.isSafeInteger(bytes) || bytes < 1 || bytes > 8.5 * 1024 * MiB)
     throw new Refusal(
       "snapshot-unsafe",
       `refusing to rehearse the restore of ${bytes} bytes: no etcd holds more than 8 GiB`,
     );
-  const seconds = (least: number, perSecond: number) => Math.max(least, Math.ceil(bytes / perSecond));
+  const seconds = (minimum: number, bytesPerSecond: number) => Math.max(minimum, Math.ceil(bytes / bytesPerSecond));
   const [receive, restore, serve] = [seconds(120, 6 * MiB), seconds(120, 10 * MiB), seconds(60, 20 * MiB)];
   return {
     room: 3 * bytes + 192 * MiB,
@@ -53,10 +53,10 @@ export function rehearsalLimits(bytes: number): RehearsalLimits {
 }
 
 /** The exit codes for a failed restore, and for an etcd that fails to serve. The last line on stderr has details. */
-export const rehearsalExitCodes = { restore: 3, serve: 4 } as const;
+export const testRestoreExitCodes = { restore: 3, serve: 4 } as const;
 
 /** The prefix of the temporary folder's name. mktemp appends six characters. */
-export const scratchPrefix = "openshift-masters-rehearsal-";
+export const testRestoreFolderPrefix = "openshift-masters-rehearsal-";
 
 /**
  * These are the file names of unix sockets. etcd requires a port even for these, and 3.2 also resolves and dials them
@@ -67,26 +67,26 @@ const [client, peer] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
 const socket = "work/127.0.0.1:0";
 const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peer}`} --initial-advertise-peer-urls ${peer} --data-dir data`;
 
-const checkScratchRoom = (need: number) => sh`set -u; umask 077; LC_ALL=C; export LC_ALL
+const checkDiskSpace = (requiredKiB: number) => sh`set -u; umask 077; LC_ALL=C; export LC_ALL
 die() { printf '%s\\n' "$*" >&2; exit "\${bad:-1}"; }
 base=\${TMPDIR:-/var/tmp}; etcd=; scratch=
 case $base in /*) ;; *) die "TMPDIR is $base and should be an absolute path" ;; esac
 [ -d "$base" ] && [ -w "$base" ] || die "$base cannot be written: set TMPDIR to a folder that can"
-find "$base" -mindepth 1 -maxdepth 1 -type d -user "$(id -u)" -name ${`${scratchPrefix}*`} -mmin +60 -exec rm -rf -- {} + 2>/dev/null
+find "$base" -mindepth 1 -maxdepth 1 -type d -user "$(id -u)" -name ${`${testRestoreFolderPrefix}*`} -mmin +60 -exec rm -rf -- {} + 2>/dev/null
 free=$(df -Pk -- "$base" | { read -r _; read -r _ _ _ k _; echo "$k"; })
-[ "$free" -ge ${need} ] || die "$base has $free KiB free, and three times the snapshot and 192 MiB are wanted, ${need} KiB: free some, or set TMPDIR"
+[ "$free" -ge ${requiredKiB} ] || die "$base has $free KiB free, and three times the snapshot and 192 MiB are wanted, ${requiredKiB} KiB: free some, or set TMPDIR"
 clean() {
   [ -z "$etcd" ] || { kill -TERM "$etcd"; wait "$etcd"; } 2>/dev/null
   cd /; [ -z "$scratch" ] || rm -rf -- "$scratch" || { echo "$scratch cannot be removed: remove it by hand, it holds the cluster's data" >&2; exit 1; }
   exit "$code"; }
 `;
 
-const makeScratch = sh`# ended between making the folder and telling its name, mktemp would leave it
-scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${scratchPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "no folder can be made in $base"`;
+const makeTempFolder = sh`# ended between making the folder and telling its name, mktemp would leave it
+scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${testRestoreFolderPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "no folder can be made in $base"`;
 
 /** Reads at most one byte more than the expected size, so that the sender cannot fill the disk. */
 const receiveSnapshot = (
-  options: RehearsalScriptOptions,
+  options: TestRestoreScriptOptions,
   limit: number,
 ) => sh`timeout --foreground -k 2 ${limit} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot did not come within ${limit} s, or cannot be written to $scratch"
 bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c 1-64)
@@ -97,7 +97,7 @@ bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c
  * the data through /proc or the parent folder, which etcd 3.5 must be able to traverse. `part SECONDS PROGRAM …` execs
  * the program in the work folder, with a clean environment, resource limits and a timeout.
  */
-const dropPrivileges = (limits: RehearsalLimits) => sh`as=
+const dropPrivileges = (limits: TestRestoreLimits) => sh`as=
 if [ "$(id -u)" = 0 ]; then
   group=$((60706 + $$ % 470))
   as="setpriv --reuid=65534 --regid=$group --clear-groups --no-new-privs"; owner=65534
@@ -110,7 +110,7 @@ part() { cd work || exit 1; ulimit -c 0; ulimit -d ${Math.ceil(limits.memory / 1
   exec timeout --foreground -k 2 "$limit" nice -n 10 $as env -i PATH=/usr/bin:/bin HOME=/nonexistent LC_ALL=C ETCDCTL_API=3 "$@"; }
 touch .`;
 
-const restoreSnapshot = (options: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.restore}
+const restoreSnapshot = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.restore}
 ( part ${limit} ${quote(options.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
 [ "$code" = 0 ] && [ -d work/data/member ] || { tail -n 6 restored >&2
   [ "$code" -ne 124 ] || die "restoring did not end within ${limit} s"
@@ -118,7 +118,7 @@ const restoreSnapshot = (options: RehearsalScriptOptions, limit: number) => `bad
 rm -f work/snapshot.db; touch .`;
 
 /** Counts the keys at the snapshot's revision. Leases restart with etcd, so no key expires in the meantime. */
-const serveRestored = (options: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.serve}
+const serveRestored = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.serve}
 part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
 until [ -S ${socket} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
   get '' --prefix --rev=${options.revision} --keys-only --limit=1 -w json ) >answer 2>asked </dev/null
@@ -132,7 +132,7 @@ done`;
 
 /** Keys are base64-encoded, so they cannot be mistaken for these JSON fields. etcd omits `count` if it is 0. */
 const printRestored = (
-  options: RehearsalScriptOptions,
+  options: TestRestoreScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)
 [ -n "$revision" ] || die "etcdctl gave no revision"
 [ -n "$count" ] || count=0
@@ -142,17 +142,17 @@ printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" 
  * Prints `etcd <version>`, `revision <n>` (of the restored etcd) and `count <n>` (the keys at `options.revision`).
  * @throws Refusal if the size, hash or revision is invalid
  */
-export function rehearsalScript(options: RehearsalScriptOptions): string {
+export function testRestoreScript(options: TestRestoreScriptOptions): string {
   if (!/^[0-9a-f]{64}$/.test(options.sha256) || !/^\d{1,19}$/.test(options.revision))
     throw new Refusal(
       "snapshot-unsafe",
       `refusing to rehearse a restore: "${options.sha256}" is no sha256, or "${options.revision}" no revision`,
     );
-  const limits = rehearsalLimits(options.bytes);
+  const limits = testRestoreLimits(options.bytes);
   return [
-    checkScratchRoom(Math.ceil(limits.room / 1024)),
+    checkDiskSpace(Math.ceil(limits.room / 1024)),
     cleanupOnExit("clean"),
-    makeScratch,
+    makeTempFolder,
     receiveSnapshot(options, limits.receive),
     dropPrivileges(limits),
     restoreSnapshot(options, limits.restore),
@@ -162,7 +162,7 @@ export function rehearsalScript(options: RehearsalScriptOptions): string {
 }
 
 /** @throws Refusal if a value is missing or malformed */
-export function parseRehearsed(stdout: string): { etcd: string; revision: string; keys: number } {
+export function parseTestRestoreOutput(stdout: string): { etcd: string; revision: string; keys: number } {
   const [, etcd, revision, count] =
     /^etcd ([0-9A-Za-z.+-]{1,40})\nrevision (\d{1,19})\ncount (\d{1,15})\n?$/.exec(stdout) ?? [];
   if (etcd === undefined || revision === undefined || count === undefined)

@@ -2,7 +2,7 @@
 import { isIpLiteral } from "../../formats/addresses.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { HaproxyConfig } from "../../formats/haproxy/config.ts";
-import { type ServerStats, statsOf } from "../../formats/haproxy/stats.ts";
+import { type ServerStats, parseServerStats } from "../../formats/haproxy/stats.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -13,9 +13,9 @@ import {
   fileFromPart,
   partLines,
   partText,
-  partWord,
-  readIdentity,
-  readinessOf,
+  partTrimmed,
+  parseIdentity,
+  parseReadiness,
 } from "../host/facts.ts";
 import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 
@@ -56,33 +56,33 @@ export interface BalancerFacts {
  * @param path the declared configuration file
  * @param api the `host:port` that was probed, if it is neither the configured one nor on the default port
  */
-export function balancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
+export function parseBalancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
   const parts = parseFramedOutput(stdout);
   const [valid, stats] = [parts.get("valid"), parts.get("stats")];
   const service = parseUnitProperties(partText(parts.get("service")));
-  const words = partLines(parts.get("words"));
-  const [level = "", ...socket] = partWord(parts.get("socket")).split(" ");
-  const { files, filesSeen } = configFiles(parts, path);
-  const standbyFor = partWord(parts.get("standby"));
+  const args = partLines(parts.get("words"));
+  const [level = "", ...socket] = partTrimmed(parts.get("socket")).split(" ");
+  const { files, filesSeen } = parseConfigFiles(parts, path);
+  const standbyFor = partTrimmed(parts.get("standby"));
   return {
-    identity: readIdentity(parts),
+    identity: parseIdentity(parts),
     config: new HaproxyConfig(files),
     filesSeen,
-    program: partWord(parts.get("program")) || "haproxy",
+    program: partTrimmed(parts.get("program")) || "haproxy",
     options: partLines(parts.get("options")),
     valid: valid?.state === 0,
     validSeen: escapeControls(lastLines(partText(valid), 4).map(maskLine).join(" / ")),
     active: ["active", "reloading"].includes(service.get("ActiveState") ?? ""),
     canReload: service.get("CanReload") === "yes",
     version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
-    workers: words.some((word) => word === "-W" || word === "-Ws"),
-    unloaded: isUnloaded(parts),
-    stats: stats?.state === 0 ? undefinedIfRefused(() => statsOf(partText(stats))) : undefined,
+    workers: args.some((word) => word === "-W" || word === "-Ws"),
+    unloaded: hasUnloadedEdit(parts),
+    stats: stats?.state === 0 ? undefinedIfRefused(() => parseServerStats(partText(stats))) : undefined,
     socket: socket.join(" "),
     admin: level === "0",
     ...(api !== undefined && { api }),
     listening: partLines(parts.get("listening")).some((line) => line.startsWith("LISTEN")),
-    through: readinessOf(parts.get("through")),
+    through: parseReadiness(parts.get("through")),
     ...(isIpLiteral(standbyFor) && { standbyFor }),
     aliases: Object.fromEntries(
       partLines(parts.get("aliases")).map((line) => {
@@ -98,13 +98,16 @@ const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
   [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
 /** The running haproxy must read the declared path. Otherwise an edit would have no effect. */
-function configFiles(parts: ReadonlyMap<string, OutputPart>, path: string): { files: FileFacts[]; filesSeen: string } {
+function parseConfigFiles(
+  parts: ReadonlyMap<string, OutputPart>,
+  path: string,
+): { files: FileFacts[]; filesSeen: string } {
   const listed = fileNumbers(parts).map((n) => {
     const written = escapeControls(partText(parts.get(`path:${n}`)));
-    return { written, real: partWord(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
+    return { written, real: partTrimmed(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
   });
   if (listed.length === 0) return { files: [], filesSeen: "no answer" };
-  const configured = partWord(parts.get("configured"));
+  const configured = partTrimmed(parts.get("configured"));
   const isDeclared =
     configured !== "" && listed.some(({ real }) => real === configured || real.startsWith(`${configured}/`));
   const unread = listed.find(({ part }) => part?.state !== 0);
@@ -118,16 +121,16 @@ function configFiles(parts: ReadonlyMap<string, OutputPart>, path: string): { fi
 }
 
 /** A file was written by this program if its `.before-*` copy was made within this many seconds of the write. */
-const editSeconds = 60;
+const editWindowSeconds = 60;
 
 /** Detects only edits by this program. An administrator's edit that is not loaded yet must not trigger a reload. */
-function isUnloaded(parts: ReadonlyMap<string, OutputPart>): boolean {
-  const born = Number(partWord(parts.get("born")));
-  if (!(born > 0)) return false;
+function hasUnloadedEdit(parts: ReadonlyMap<string, OutputPart>): boolean {
+  const startedAt = Number(partTrimmed(parts.get("born")));
+  if (!(startedAt > 0)) return false;
   return fileNumbers(parts).some((n) => {
-    const written = Number(partWord(parts.get(`written:${n}`)));
-    const kept = Number(partWord(parts.get(`kept:${n}`)));
+    const written = Number(partTrimmed(parts.get(`written:${n}`)));
+    const copiedAt = Number(partTrimmed(parts.get(`kept:${n}`)));
     // One second of tolerance is needed, because ps reports whole seconds from a different clock.
-    return kept > 0 && Math.abs(kept - written) <= editSeconds && written > born + 1;
+    return copiedAt > 0 && Math.abs(copiedAt - written) <= editWindowSeconds && written > startedAt + 1;
   });
 }

@@ -2,10 +2,10 @@
 import { quote, sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
-import { sharedAddressShell, standbyShell } from "./standby.ts";
+import { virtualIpShell, standbyShell } from "./standby.ts";
 
 /** `ask SOCKET COMMAND` sends a command to a unix socket, using socat or Python, whichever is installed. */
-export const askSocketShell = `
+export const querySocketShell = `
 ask() { if command -v socat >/dev/null 2>&1; then printf '%s\\n' "$2" | timeout 10 socat -t 5 stdio "UNIX-CONNECT:$1"
   else for py in python3 python /usr/libexec/platform-python; do command -v $py >/dev/null 2>&1 || continue
     timeout 10 $py -c 'import socket,sys
@@ -108,9 +108,9 @@ aliases() { { configs | tr -d '\\r' | awk '$1 == "server" || $1 == "server-templ
   done; wait; }; }
 `;
 
-export function balancerProbe(options: BalancerProbe): string {
+export function balancerProbe(options: BalancerProbeOptions): string {
   const unit = `${options.service}.service`;
-  return withFramedOutput(`${identityProbe}${askSocketShell}${probeShell}
+  return withFramedOutput(`${identityProbe}${querySocketShell}${probeShell}
 part service systemctl show -p LoadState -p ActiveState -p CanReload -p MainPID ${quote(unit)}
 ${unitShell(options.service)}
 ${commandLineShell(`${options.config}\n`)}
@@ -128,7 +128,7 @@ value socket "$best"
 socket=\${best#* }
 if [ -n "$socket" ]; then checked stats ask "$socket" 'show stat'; fi
 part listening ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)}
-${sharedAddressShell(portOfApi(options.api))}${standbyShell(options.api, options.address)}
+${virtualIpShell(portOfApi(options.api))}${standbyShell(options.api, options.address)}
 part standby standby
 ${readinessShell("through", options.api, options.address)}
 part through through`);
@@ -137,7 +137,7 @@ part through through`);
 /** Extracts the port from `host:port`. */
 export const portOfApi = (api: string): string => /:(\d+)$/.exec(api)?.[1] ?? "8443";
 
-export interface BalancerProbe {
+export interface BalancerProbeOptions {
   readonly config: string;
   readonly service: string;
   /** The `host:port` at which the API should respond through the load balancer. */

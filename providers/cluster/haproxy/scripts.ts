@@ -2,9 +2,9 @@
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { readinessShell } from "../host/probe.ts";
-import { askSocketShell, portOfApi, startTimeShell } from "./probe.ts";
+import { querySocketShell, portOfApi, startTimeShell } from "./probe.ts";
 import { type PoolServer, backendOf } from "./server-state.ts";
-import { sharedAddressShell } from "./standby.ts";
+import { virtualIpShell } from "./standby.ts";
 
 /** The state that haproxy's statistics must show for a server. */
 export interface ExpectedServer {
@@ -18,15 +18,15 @@ export const balancerExitCodes = { refused: 87, reload: 88, unproved: 89 } as co
 const serverOfBackend = ({ section, server }: PoolServer): string => `${backendOf(section)}/${server}`;
 
 /** `tell COMMAND…` sends runtime commands. haproxy prints nothing on success, so any response aborts the script. */
-const tellShell = (socket: string): string => `${askSocketShell}
+const sendCommandsShell = (socket: string): string => `${querySocketShell}
 socket=${quote(socket)}
 tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(printf %s "$said" | tr -d '[:space:]')" ] && continue
   undo; printf '%s\\n' "haproxy was told: $order; it said: $said" | head -n 5; exit ${balancerExitCodes.refused}; done; }
 undo() { :; }
 `;
 
-export const tellScript = (socket: string, commands: readonly string[]): string =>
-  `${tellShell(socket)}\n${sh`tell ${commands}`}\n`;
+export const runtimeCommandsScript = (socket: string, commands: readonly string[]): string =>
+  `${sendCommandsShell(socket)}\n${sh`tell ${commands}`}\n`;
 
 export interface ServerDrain {
   /** Empty if a reload has already removed the servers, so the script only waits for their sessions to close. */
@@ -53,7 +53,7 @@ const sessionsShell = (peers: readonly string[]): string =>
  * Prints `sessions N SECONDS` when the number changes, and every 10 seconds. It counts the kernel's connections,
  * because haproxy's statistics omit the old process, which keeps its sessions after a reload.
  */
-export const drainScript = (options: ServerDrain): string => `${tellShell(options.socket)}
+export const drainScript = (options: ServerDrain): string => `${sendCommandsShell(options.socket)}
 undo() { for again in ${options.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
 ${options.out.length === 0 ? "" : sh`tell ${options.out}`}
 undo() { :; }
@@ -84,7 +84,7 @@ said=$(timeout 60 systemctl "$how" ${unit} 2>&1) || { printf '%s\\n' "systemctl 
 `;
 }
 
-export interface BalancerProof {
+export interface BalancerVerification {
   readonly service: string;
   /** The `host:port` at which the API must respond through the load balancer. */
   readonly api: string;
@@ -105,7 +105,7 @@ export interface BalancerProof {
  * Prints each server that is not in its expected state. Until a server's first health check completes, haproxy shows it
  * as UP with the check status `INI`, which is not accepted as up.
  */
-const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
+const checkStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
   NF > 5 { k = $1 "/" $2; is[k] = $(at["status"]); by[k] = ("check_status" in at) ? $(at["check_status"]) : "" }
   END { if (!("status" in at)) { print "its stats socket gives no statistics"; exit }
     n = split(ENVIRON["WANTED"], want, " ")
@@ -116,19 +116,19 @@ const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $
       else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
 
 /** A standby must listen on the virtual IP. The API is checked only if that address has since moved to this host. */
-const standbyProof = ({ standbyFor, api }: BalancerProof): string =>
+const standbyCheckShell = ({ standbyFor, api }: BalancerVerification): string =>
   standbyFor === undefined
     ? ""
-    : sharedAddressShell(portOfApi(api)) +
+    : virtualIpShell(portOfApi(api)) +
       sh`  listens_at ${standbyFor} || { echo ${`nothing listens at ${standbyFor}, port ${portOfApi(api)}`}; return; }
   if held_elsewhere ${standbyFor}; then return; fi
 `;
 
 /** Polls until haproxy is in the expected state. On a timeout, prints what is still wrong. */
-export const proofScript = (options: BalancerProof): string => {
+export const verifyBalancerScript = (options: BalancerVerification): string => {
   const unit = `${options.service}.service`;
   const wanted = options.wanted.map(({ be, server }) => `${be} ${serverOfBackend(server)}`).join(" ");
-  return `${askSocketShell}${startTimeShell}${readinessShell("through", options.api, options.address)}
+  return `${querySocketShell}${startTimeShell}${readinessShell("through", options.api, options.address)}
 begun=$(date +%s)
 ${options.first.script}
 look() {
@@ -144,9 +144,9 @@ ${
     options.socket === ""
       ? ""
       : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
-  rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(wanted)} ${judgeStatsShell})
+  rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(wanted)} ${checkStatsShell})
   [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
-  }${standbyProof(options)}  answer=$(through)
+  }${standbyCheckShell(options)}  answer=$(through)
   case $answer in *"
 ok
 200") ;; *) printf '%s\\n' "the API through ${options.api} (/$(printf '%s' "$answer" | head -n 1)): HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
@@ -162,7 +162,7 @@ done
 };
 
 /** Formats the end of haproxy's output for the user, with secrets masked. */
-export const haproxyOutput = (output: string): string =>
+export const formatHaproxyOutput = (output: string): string =>
   lastLines(output, 8)
     .map((line) => `  ${maskLine(escapeControls(line))}`)
     .join("\n");

@@ -5,12 +5,12 @@ import {
   canonicalAddress,
   hostApiPort,
   isIpLiteral,
-  usualApiPort,
+  defaultApiPort,
 } from "../../formats/addresses.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import {
-  type FileEntry,
+  type ServerFileEntry,
   apiLines,
   disableHostServers,
   hostServerEntries,
@@ -70,20 +70,20 @@ export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): bool
   rows.some((row) => isRowOf(row, line) && isServing(row));
 
 /** Checks whether the server is in maintenance or draining at runtime, regardless of the configuration files. */
-export const isMaintained = (rows: readonly ServerStats[], line: PoolServer): boolean =>
+export const isInMaintenance = (rows: readonly ServerStats[], line: PoolServer): boolean =>
   rows.some((row) => isRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
 
 /** Returns the edits that disable or enable the host's API servers. @param except the sections to leave unchanged */
-export const serviceEdits = (
+export const serverStateEdits = (
   host: string,
   facts: BalancerFacts,
   node: HostIdentity,
   disabled: boolean,
   except: readonly string[] = [],
 ): FileReplacement[] => {
-  const isMeant = (entry: FileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
+  const shouldEdit = (entry: ServerFileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
   return withRefusalContext(host, () =>
-    editsBetween(facts, disableHostServers(facts.config, node, disabled, isMeant).config),
+    editsBetween(facts, disableHostServers(facts.config, node, disabled, shouldEdit).config),
   );
 };
 
@@ -93,7 +93,7 @@ export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: num
 
 /** Returns the API's `host:port` on a load balancer: the configured value, the discovered one, or the default port. */
 export const apiThroughBalancer = ({ api, address }: HaproxySettings, facts?: Pick<BalancerFacts, "api">): string =>
-  api ?? facts?.api ?? `${bracketIpv6(address)}:${usualApiPort}`;
+  api ?? facts?.api ?? `${bracketIpv6(address)}:${defaultApiPort}`;
 
 export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<string> =>
   new Set([address, ...(facts.aliases[address.toLowerCase()] ?? [])].map(canonicalAddress));
@@ -102,18 +102,22 @@ export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<
 export const backendOf = (section: string): string => section.split(/\s+/)[1] ?? section;
 
 /** Lists the host's API server lines, except those that an administrator (not this program) has disabled. */
-export const switchableLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
+export const toggleableApiLines = (config: HaproxyConfig, node: HostIdentity): ServerFileEntry[] =>
   apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
 /** Lists the sections in which this host will be the only server. They are unavailable while its API restarts. */
-export function servedAlone(config: HaproxyConfig, node: HostIdentity, leaving: readonly HostIdentity[]): string[] {
-  const lines = switchableLines(config, node);
-  const others = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
-  const isOther = (entry: FileEntry) =>
-    !entry.disabled && !others.some(({ file, line }) => file === entry.file && line === entry.line);
+export function sectionsServedOnlyBy(
+  config: HaproxyConfig,
+  node: HostIdentity,
+  leaving: readonly HostIdentity[],
+): string[] {
+  const lines = toggleableApiLines(config, node);
+  const excluded = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
+  const isOtherServer = (entry: ServerFileEntry) =>
+    !entry.disabled && !excluded.some(({ file, line }) => file === entry.file && line === entry.line);
   const served = new Set(
     serverEntries(config)
-      .filter(isOther)
+      .filter(isOtherServer)
       .map(({ section }) => section),
   );
   return [...new Set(lines.map(({ section }) => section))].filter((section) => !served.has(section));

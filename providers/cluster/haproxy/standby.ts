@@ -3,13 +3,13 @@ import { isIpLiteral } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 
 /** `listens_at IP` succeeds if a socket is bound to exactly that IP, and `held_elsewhere IP` if the IP is not local. */
-export const sharedAddressShell = (port: string): string => sh`
+export const virtualIpShell = (port: string): string => sh`
 listens_at() { case $1 in *:*) set -- "[$1]" ;; esac; ss -ltn "src $1:"${port} 2>/dev/null | grep -q '^LISTEN'; }
 held_elsewhere() { case $(ip route get "$1" 2>/dev/null) in "" | local\\ *) return 1 ;; esac; }
 `;
 
 /**
- * `standby` prints the address of `api` if this host binds it but does not hold it. Requires `sharedAddressShell`.
+ * `standby` prints the address of `api` if this host binds it but does not hold it. Requires `virtualIpShell`.
  * @param ownAddress the address to try first if `api` has a host name, as in `readinessShell`
  */
 export function standbyShell(api: string, ownAddress: string): string {

@@ -43,12 +43,12 @@ const certificateGlobs = [
 const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
 
 /** Each part has a path on its first line. @param extraPaths further files that the master's configuration refers to */
-export const hostCertificatesProbe = (more: readonly string[]): string =>
+export const hostCertificatesProbe = (extraPaths: readonly string[]): string =>
   withFramedOutput(`${onlyCertificatesShell}
 in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
 in_kubeconfig() { printf '%s\\n' "$1"; sed -n 's/^ *client-certificate-data: *//p' <"$1" | tr -d '\\r"' |
   while read -r data; do printf %s "$data" | base64 -d | only_certificates; done; }
-for path in ${certificateGlobs.join(" ")} ${sh`${more}`}; do [ ! -f "$path" ] || part certificates in_file "$path"; done
+for path in ${certificateGlobs.join(" ")} ${sh`${extraPaths}`}; do [ ! -f "$path" ] || part certificates in_file "$path"; done
 for path in ${embeddedCertificateGlobs.join(" ")}; do [ ! -f "$path" ] || part certificates in_kubeconfig "$path"; done
 value complete yes`);
 
@@ -79,7 +79,7 @@ export function parseCertificateList(stdout: string): CertificateList | Unknown 
   );
   return {
     certificates: [...texts].flatMap(([path, text]) =>
-      summarizeCertificates(text).map((found) => ({ ...found, path })),
+      summarizeCertificates(text).map((summary) => ({ ...summary, path })),
     ),
   };
 }

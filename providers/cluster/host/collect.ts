@@ -5,8 +5,8 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { readOwnMachineId } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
-import { readEntry } from "../../remote/record/read.ts";
-import { OtherHostKey } from "../../remote/ssh/connect.ts";
+import { parseRecordEntry } from "../../remote/record/read.ts";
+import { HostKeyMismatch } from "../../remote/ssh/connect.ts";
 import type { KeptTexts } from "../master/return-facts.ts";
 import {
   type CertificateList,
@@ -17,36 +17,46 @@ import {
   pendingRequestsProbe,
   secretCertificatesProbe,
 } from "./certificates.ts";
-import { readIdentity } from "./facts.ts";
+import { parseIdentity } from "./facts.ts";
 import { maxFileBytes, parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
-import { type KeptFile, keptFacts, keptProbe, keptTexts, keptTextsProbe, runThatKept } from "./kept-copies.ts";
+import {
+  type KeptFile,
+  parseNewestCopies,
+  newestCopiesProbe,
+  parseKeptTexts,
+  keptTextsProbe,
+  runIdOfCopy,
+} from "./kept-copies.ts";
 import { identityProbe } from "./probe.ts";
 
-export async function probeMachine(host: RemoteHost): Promise<MachineAnswer> {
+export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult> {
   try {
     const options = { what: "reading the machine id", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
     const parts = parseFramedOutput((await host.ask(withFramedOutput(identityProbe), options)).stdout);
-    return parts.size === 0 ? { unreachable: "its answer was cut off" } : { machineId: readIdentity(parts).machineId };
+    return parts.size === 0 ? { unreachable: "its answer was cut off" } : { machineId: parseIdentity(parts).machineId };
   } catch (error) {
-    const hasOtherHostKey = error instanceof Error && error.cause instanceof OtherHostKey;
+    const hasOtherHostKey = error instanceof Error && error.cause instanceof HostKeyMismatch;
     return hasOtherHostKey ? { hasOtherHostKey } : { unreachable: messageOf(error) };
   }
 }
 
 /** The identity of the machine at an address. If its host key has changed, no command was sent to it. */
-export type MachineAnswer = { readonly machineId: string } | { readonly hasOtherHostKey: true } | Unreachable;
+export type MachineProbeResult = { readonly machineId: string } | { readonly hasOtherHostKey: true } | Unreachable;
 
-const listing = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
+const listingOptions = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
 
-export const probeHostCertificates = (host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown> =>
-  queryOrUnknown(host, hostCertificatesProbe(more), listing("certificates"), parseCertificateList);
+export const probeHostCertificates = (
+  host: RemoteHost,
+  extraPaths: readonly string[],
+): Promise<CertificateList | Unknown> =>
+  queryOrUnknown(host, hostCertificatesProbe(extraPaths), listingOptions("certificates"), parseCertificateList);
 
 export const probeSecretCertificates = (host: RemoteHost): Promise<CertificateList | Unknown> =>
-  queryOrUnknown(host, secretCertificatesProbe(), listing("the certificates in Secrets"), parseCertificateList);
+  queryOrUnknown(host, secretCertificatesProbe(), listingOptions("the certificates in Secrets"), parseCertificateList);
 
 export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests | Unknown> =>
-  queryOrUnknown(host, pendingRequestsProbe(), listing("certificate requests"), parsePendingRequests);
+  queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate requests"), parsePendingRequests);
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
   const ownMachineId = await readOwnMachineId();
@@ -60,32 +70,32 @@ export function probeKeptTexts(
   pattern: string,
 ): Promise<KeptTexts | Unknown> {
   const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * maxFileBytes };
-  const parse = (stdout: string): KeptTexts => ({ texts: keptTexts(stdout, paths) });
+  const parse = (stdout: string): KeptTexts => ({ texts: parseKeptTexts(stdout, paths) });
   return queryOrUnknown(host, keptTextsProbe(paths, pattern), options, parse);
 }
 
 export async function probeKeptFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]> {
   const options = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * maxFileBytes };
-  const kept = await queryHost(host, keptProbe(paths), options, keptFacts);
-  return "unreachable" in kept ? [] : addWhoLeft(host, kept);
+  const kept = await queryHost(host, newestCopiesProbe(paths), options, parseNewestCopies);
+  return "unreachable" in kept ? [] : addRetiredHosts(host, kept);
 }
 
 /** The maximum number of bytes to read for one run from a load balancer's journal. */
-const mostJournalBytes = 2 ** 20;
+const maxJournalBytes = 2 ** 20;
 
 /** Adds to each copy the names of the hosts that were retired by the run that made the copy. */
-async function addWhoLeft(host: RemoteHost, kept: readonly KeptFile[]): Promise<KeptFile[]> {
-  const runs = [...new Set(kept.flatMap((file) => runThatKept(file) ?? []))];
-  const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * mostJournalBytes };
+async function addRetiredHosts(host: RemoteHost, kept: readonly KeptFile[]): Promise<KeptFile[]> {
+  const runs = [...new Set(kept.flatMap((file) => runIdOfCopy(file) ?? []))];
+  const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * maxJournalBytes };
   const left = new Map<string, readonly string[]>();
   for (const run of runs) {
-    const names = await queryHost(host, readJournalScript(run, mostJournalBytes), options, (stdout) =>
+    const names = await queryHost(host, readJournalScript(run, maxJournalBytes), options, (stdout) =>
       stdout.split("\n").flatMap((line) => {
-        const entry = readEntry(line);
+        const entry = parseRecordEntry(line);
         return entry?.run === run && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
       }),
     );
     left.set(run, "unreachable" in names ? [] : names);
   }
-  return kept.map((file) => ({ ...file, left: left.get(runThatKept(file) ?? "") ?? [] }));
+  return kept.map((file) => ({ ...file, left: left.get(runIdOfCopy(file) ?? "") ?? [] }));
 }

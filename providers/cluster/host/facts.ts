@@ -1,6 +1,6 @@
 /** Parses the facts that are common to all hosts from the parts of a probe's output. */
 import { mayBeSameHost } from "../../formats/addresses.ts";
-import { type FileFacts, decode, fileFromBytes } from "../../formats/facts.ts";
+import { type FileFacts, decodeText, fileFromBytes } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { parseUnitProperties } from "../../formats/unit-properties.ts";
 import type { OutputPart } from "./framed-output.ts";
@@ -36,9 +36,9 @@ export interface Readiness {
   readonly seen: string;
 }
 
-export const partText = (part: OutputPart | undefined): string => (part === undefined ? "" : decode(part.bytes));
+export const partText = (part: OutputPart | undefined): string => (part === undefined ? "" : decodeText(part.bytes));
 
-export const partWord = (part: OutputPart | undefined): string => partText(part).trim();
+export const partTrimmed = (part: OutputPart | undefined): string => partText(part).trim();
 
 export const partLines = (part: OutputPart | undefined): string[] =>
   partText(part)
@@ -56,17 +56,17 @@ export function fileFromPart(part: OutputPart | undefined, path: string): FileFa
 /** Filters out error messages, which arrive in the same stream as the addresses. */
 const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
 
-export const readIdentity = (parts: ReadonlyMap<string, OutputPart>): IdentityFacts => ({
-  hostname: partWord(parts.get("hostname")),
-  machineId: partWord(parts.get("machine-id")),
-  ...(parts.has("full-name") && { fullName: partWord(parts.get("full-name")) }),
+export const parseIdentity = (parts: ReadonlyMap<string, OutputPart>): IdentityFacts => ({
+  hostname: partTrimmed(parts.get("hostname")),
+  machineId: partTrimmed(parts.get("machine-id")),
+  ...(parts.has("full-name") && { fullName: partTrimmed(parts.get("full-name")) }),
   ...(parts.has("addresses") && {
-    addresses: partWord(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
+    addresses: partTrimmed(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
   }),
-  time: Number(partWord(parts.get("time"))) || 0,
+  time: Number(partTrimmed(parts.get("time"))) || 0,
 });
 
-export function readService(parts: ReadonlyMap<string, OutputPart>, unit: string): ServiceFacts | undefined {
+export function parseServiceFacts(parts: ReadonlyMap<string, OutputPart>, unit: string): ServiceFacts | undefined {
   const properties = parseUnitProperties(partText(parts.get(`service:${unit}`)));
   if (properties.get("LoadState") !== "loaded") return undefined;
   const requiredBy = [...properties]
@@ -83,7 +83,7 @@ export function readService(parts: ReadonlyMap<string, OutputPart>, unit: string
   };
 }
 
-export function readinessOf(part: OutputPart | undefined): Readiness {
+export function parseReadiness(part: OutputPart | undefined): Readiness {
   const [path = "", ...rest] = partText(part).trimEnd().split("\n");
   const code = rest.at(-1) ?? "";
   const body = rest.slice(0, -1).join("\n");
@@ -104,9 +104,9 @@ export interface ClockDifference {
  * @param time the host's clock, in whole seconds since the epoch; 0 if unknown
  * @param sentAt the local clock before the query, in milliseconds; `answeredAt` is the local clock after it
  */
-export function clockDifference(time: number, askedAt: number, answeredAt: number): ClockDifference | undefined {
-  if (!(time > 0) || answeredAt < askedAt) return undefined;
-  return { least: time - answeredAt / 1000, most: time + 1 - askedAt / 1000 };
+export function clockDifference(time: number, sentAt: number, answeredAt: number): ClockDifference | undefined {
+  if (!(time > 0) || answeredAt < sentAt) return undefined;
+  return { least: time - answeredAt / 1000, most: time + 1 - sentAt / 1000 };
 }
 
 export const hasHostName = ({ hostname, fullName = "" }: IdentityFacts, name: string): boolean =>

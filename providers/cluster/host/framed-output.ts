@@ -7,7 +7,7 @@
 export const maxFileBytes = 4 * 1024 * 1024;
 
 /** Marks the end of the output. Output without this marker is truncated, and is discarded. */
-const endOfAnswer = "end";
+const endMarker = "end";
 
 /**
  * Wraps a script, which prints parts with `part NAME COMMAND…`, `checked NAME COMMAND…` (adds the exit code), `value
@@ -24,10 +24,10 @@ file() { if [ ! -e "$2" ]; then frame "$1" absent
   elif [ ! -f "$2" ] || [ ! -r "$2" ]; then frame "$1" unreadable
   else frame "$1" 0; head -c ${maxFileBytes + 1} -- "$2"; fi; }
 ${body}
-); printf '\\n%s ${endOfAnswer}' "$mark"; } | base64 -w0; echo`;
+); printf '\\n%s ${endMarker}' "$mark"; } | base64 -w0; echo`;
 
 /** Runs two scripts in parallel. The second script's output waits in a pipe, so the order of the parts is stable. */
-export const sideBySide = (first: string, second: string): string =>
+export const inParallelShell = (first: string, second: string): string =>
   `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
 
 export interface OutputPart {
@@ -41,10 +41,10 @@ export const partUtf8 = (part: OutputPart | undefined): string => Buffer.from(pa
 /** Returns the parts in order, including repeated names. Returns no parts if the output is malformed or truncated. */
 export function parseFramesInOrder(stdout: string): (readonly [name: string, part: OutputPart])[] {
   for (const line of stdout.split("\n")) {
-    const [mark, answer] = markedIn(line);
-    if (mark === undefined) continue;
-    const pieces = piecesOf(answer, Buffer.from(`\n${mark} `));
-    return pieces.pop()?.toString("latin1") === endOfAnswer ? pieces.flatMap(partIn) : [];
+    const [marker, payload] = decodeLine(line);
+    if (marker === undefined) continue;
+    const frames = splitFrames(payload, Buffer.from(`\n${marker} `));
+    return frames.pop()?.toString("latin1") === endMarker ? frames.flatMap(parseFrame) : [];
   }
   return [];
 }
@@ -54,32 +54,32 @@ export const parseFramedOutput = (stdout: string): ReadonlyMap<string, OutputPar
   new Map(parseFramesInOrder(stdout));
 
 /** Decodes a line into its marker and the remaining bytes. The marker is undefined if the line is not framed output. */
-function markedIn(line: string): [mark: string | undefined, answer: Buffer] {
+function decodeLine(line: string): [mark: string | undefined, answer: Buffer] {
   // Only the 36-byte marker is matched, because the whole line may be too long for a regular expression.
   const head = Buffer.from(line.slice(0, 48), "base64").toString("latin1");
   if (!/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(head)) return [undefined, Buffer.alloc(0)];
   return [head, Buffer.from(line, "base64").subarray(36)];
 }
 
-function piecesOf(answer: Buffer, by: Buffer): Buffer[] {
-  const pieces: Buffer[] = [];
-  for (let at = answer.indexOf(by); at >= 0;) {
-    const next = answer.indexOf(by, at + by.length);
-    pieces.push(answer.subarray(at + by.length, next < 0 ? undefined : next));
+function splitFrames(payload: Buffer, separator: Buffer): Buffer[] {
+  const frames: Buffer[] = [];
+  for (let at = payload.indexOf(separator); at >= 0;) {
+    const next = payload.indexOf(separator, at + separator.length);
+    frames.push(payload.subarray(at + separator.length, next < 0 ? undefined : next));
     at = next;
   }
-  return pieces;
+  return frames;
 }
 
 /** Parses one frame, which consists of `name state`, a newline, and the content. */
-function partIn(piece: Buffer): [string, OutputPart][] {
-  const end = piece.indexOf("\n");
-  const [name = "", state = ""] = piece.subarray(0, Math.max(end, 0)).toString("utf8").split(" ");
-  return name === "" || state === "" ? [] : [[name, partFrom(state, piece.subarray(end + 1))]];
+function parseFrame(frame: Buffer): [string, OutputPart][] {
+  const end = frame.indexOf("\n");
+  const [name = "", state = ""] = frame.subarray(0, Math.max(end, 0)).toString("utf8").split(" ");
+  return name === "" || state === "" ? [] : [[name, toOutputPart(state, frame.subarray(end + 1))]];
 }
 
 /** A `checked` part has its exit code after its output, as `::N`. */
-function partFrom(state: string, bytes: Buffer): OutputPart {
+function toOutputPart(state: string, bytes: Buffer): OutputPart {
   if (state === "absent" || state === "large" || state === "unreadable" || state === "script") return { state, bytes };
   if (state !== "checked")
     return bytes.length > maxFileBytes ? { state: "large", bytes: new Uint8Array() } : { state: Number(state), bytes };

@@ -5,18 +5,18 @@ import { partText } from "./facts.ts";
 import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
 
 /** Extracts the run id from a copy's file name. Returns undefined if this program did not make the copy. */
-export const runThatKept = ({ path }: Pick<KeptFile, "path">): string | undefined =>
+export const runIdOfCopy = ({ path }: Pick<KeptFile, "path">): string | undefined =>
   /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
 
 const readNewestCopy = (path: string, n: number): string =>
   sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"\n`;
 
 /** Reads the newest copy of each of these files. */
-export const keptProbe = (paths: readonly string[]): string =>
+export const newestCopiesProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
 ${paths.map(readNewestCopy).join("")}`);
 
-export function keptFacts(stdout: string): KeptFile[] {
+export function parseNewestCopies(stdout: string): KeptFile[] {
   const parts = parseFramedOutput(stdout);
   return [...parts].flatMap(([name, part]) => {
     const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
@@ -25,20 +25,20 @@ export function keptFacts(stdout: string): KeptFile[] {
   });
 }
 
-export const mostCopies = 8;
+export const maxCopiesPerFile = 8;
 
 /** Reads the newest copies that match `pattern`, an extended regex. A copy keeps its original's modification time. */
-export const keptTextsProbe = (paths: readonly string[], words: string): string =>
+export const keptTextsProbe = (paths: readonly string[], pattern: string): string =>
   withFramedOutput(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
-  while read -r _ one && [ $count -lt ${mostCopies} ]; do
-    grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${words} >/dev/null || continue
+  while read -r _ one && [ $count -lt ${maxCopiesPerFile} ]; do
+    grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${pattern} >/dev/null || continue
     sum=$(sha256sum <"$one"); case $sums in *"$sum"*) continue ;; esac
     sums=$sums$sum count=$((count + 1)); file "$2" "$one"
   done; }
 n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
 
-export function keptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
+export function parseKeptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
   const parts = parseFramesInOrder(stdout).filter(([, { state }]) => state === 0);
   const textsOf = (at: number): string[] =>
     parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));

@@ -11,14 +11,14 @@ export interface HostPatterns {
 
 /** A match must not be adjacent to one of these, or to a `\` that continues a name, as in corsAllowedOrigins. */
 const nameCharacters = "A-Za-z0-9_.";
-const before = `(^|[^${nameCharacters}\\\\-]|\\\\[nrt])`;
-const behind = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\\\\($|[^.-]))`;
+const wordStart = `(^|[^${nameCharacters}\\\\-]|\\\\[nrt])`;
+const wordEnd = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\\\\($|[^.-]))`;
 // A colon next to an IPv6 address continues the address, unless it ends a YAML key.
-const before6 = `(^|[^${nameCharacters}:\\\\-]|\\\\[nrt])`;
-const behind6 = `($|[^${nameCharacters}:\\\\-]|[.]($|[^${nameCharacters}\\\\-])|:($|[^0-9A-Fa-f:])|\\\\($|[^.-]))`;
+const ipv6Start = `(^|[^${nameCharacters}:\\\\-]|\\\\[nrt])`;
+const ipv6End = `($|[^${nameCharacters}:\\\\-]|[.]($|[^${nameCharacters}\\\\-])|:($|[^0-9A-Fa-f:])|\\\\($|[^.-]))`;
 
 /** Escapes a word for a regex. `.` and `-` also match after a backslash, as in corsAllowedOrigins. */
-const escaped = (word: string): string =>
+const escapeWord = (word: string): string =>
   word.replace(/[^A-Za-z0-9_:]/g, (c) =>
     c === "-" ? "\\\\?-" : c === "\\" ? "\\\\" : c === "^" ? "\\^" : `\\\\?[${c}]`,
   );
@@ -29,30 +29,31 @@ export function hostPatterns(
   address: string | readonly string[],
   others: HostAddresses = {},
 ): HostPatterns {
-  const plain = [...new Set([name, address].flat())].filter((word) => /^[\x21-\x7e]+$/.test(word));
-  const six = plain.filter((word) => word.includes(":"));
-  const spelt = [...new Set(six.flatMap((word) => [word, canonicalAddress(word)]))];
-  const rest = plain.filter((word) => !word.includes(":"));
+  const printable = [...new Set([name, address].flat())].filter((word) => /^[\x21-\x7e]+$/.test(word));
+  const ipv6Addresses = printable.filter((word) => word.includes(":"));
+  const ipv6Forms = [...new Set(ipv6Addresses.flatMap((word) => [word, canonicalAddress(word)]))];
+  const rest = printable.filter((word) => !word.includes(":"));
   const short = name.split(".")[0] ?? "";
   const isUnique =
     short !== name && !/^\d*$/.test(short) && Object.keys(others).every((other) => other.split(".")[0] !== short);
-  const sixth = spelt.length === 0 ? [] : [`${before6}(${spelt.map(escaped).join("|")})${behind6}`];
-  const all = (words: readonly string[]) => [`${before}(${words.map(escaped).join("|")})${behind}`, ...sixth].join("|");
-  return { whole: all(rest), short: all(isUnique ? [...rest, short] : rest) };
+  const ipv6Patterns = ipv6Forms.length === 0 ? [] : [`${ipv6Start}(${ipv6Forms.map(escapeWord).join("|")})${ipv6End}`];
+  const buildPattern = (words: readonly string[]) =>
+    [`${wordStart}(${words.map(escapeWord).join("|")})${wordEnd}`, ...ipv6Patterns].join("|");
+  return { whole: buildPattern(rest), short: buildPattern(isUnique ? [...rest, short] : rest) };
 }
 
 /** For a host that leaves only etcd: matches its name or address followed by an etcd port. */
 export function memberPatterns(name: string, addresses: readonly string[]): HostPatterns {
-  const plain = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
-  const url = `${before}(${plain.map(escaped).join("|")})]?:23(79|80)($|[^0-9])`;
+  const printable = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
+  const url = `${wordStart}(${printable.map(escapeWord).join("|")})]?:23(79|80)($|[^0-9])`;
   return { whole: url, short: url };
 }
 
-/** Matches comment lines, which both the search on the hosts and `linesNaming` ignore. */
+/** Matches comment lines, which both the search on the hosts and `findMatchingLines` ignore. */
 export const commentPattern = "^[[:space:]]*[#;!]";
 
 /** Returns the 1-based numbers of the lines that match the host's pattern. */
-export function linesNaming(text: string, word: string): number[] {
-  const named = new RegExp(word, "i");
-  return text.split("\n").flatMap((line, n) => (named.test(line) && !/^\s*[#;!]/.test(line) ? [n + 1] : []));
+export function findMatchingLines(text: string, word: string): number[] {
+  const regex = new RegExp(word, "i");
+  return text.split("\n").flatMap((line, n) => (regex.test(line) && !/^\s*[#;!]/.test(line) ? [n + 1] : []));
 }

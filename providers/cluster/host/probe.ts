@@ -1,5 +1,5 @@
 /** Shell code that the probes of all host types share. */
-import { isIpLiteral, usualApiPort } from "../../formats/addresses.ts";
+import { isIpLiteral, defaultApiPort } from "../../formats/addresses.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
@@ -13,16 +13,16 @@ part time date +%s
 export const apiPortShell = `
 api_port() { found=$(awk '/^[^ #]/ { within = /^servingInfo:/ }
   within && match($0, /bindAddress: *["\\047]?[^ "\\047,}]*:[0-9]+/) { port = substr($0, RSTART, RLENGTH); sub(/.*:/, "", port); print port; exit }' ${masterPaths.masterConfig} 2>/dev/null)
-  echo "\${found:-${usualApiPort}}"; }
+  echo "\${found:-${defaultApiPort}}"; }
 `;
 
 /** Returns shell code that requests the path in $p once. */
-function readinessRequest(at: string | undefined, localAddress = ""): string {
-  const url = at === undefined ? '"https://127.0.0.1:$(api_port)/"' : quote(`https://${at}/`);
+function readinessRequest(endpoint: string | undefined, localAddress = ""): string {
+  const url = endpoint === undefined ? '"https://127.0.0.1:$(api_port)/"' : quote(`https://${endpoint}/`);
   const request = (options: string) => `curl -gsk --max-time 5 -w '\\n%{http_code}'${options} ${url}"$p"`;
-  const host = at?.replace(/:\d+$/, "") ?? "";
+  const host = endpoint?.replace(/:\d+$/, "") ?? "";
   if (localAddress === "" || host === "" || isIpLiteral(host)) return request("");
-  return `if r=$(${request(` --resolve ${quote(`${at ?? ""}:${localAddress}`)}`)}); then echo "$r"; else ${request("")}; fi`;
+  return `if r=$(${request(` --resolve ${quote(`${endpoint ?? ""}:${localAddress}`)}`)}); then echo "$r"; else ${request("")}; fi`;
 }
 
 /**
@@ -30,6 +30,6 @@ function readinessRequest(at: string | undefined, localAddress = ""): string {
  * @param endpoint `host:port`; if undefined, the local API is checked, which requires `apiPortShell`
  * @param localAddress the address to try first for a host name in `endpoint`, before falling back to DNS
  */
-export const readinessShell = (name: string, at?: string, localAddress?: string): string =>
-  `${name}() { for p in healthz/ready readyz; do a=$(${readinessRequest(at, localAddress)}); c=\${a##*
+export const readinessShell = (name: string, endpoint?: string, localAddress?: string): string =>
+  `${name}() { for p in healthz/ready readyz; do a=$(${readinessRequest(endpoint, localAddress)}); c=\${a##*
 }; [ "$c" = 404 ] || [ "$c" = 403 ] || break; done; echo "$p"; echo "$a"; }`;

@@ -7,7 +7,7 @@ import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "
 import type { InventoryFacts } from "./facts.ts";
 
 /** Ansible's verdict on an edit: it agrees, it found an unexpected difference, or it could not be queried. */
-export type AnsibleAnswer = (
+export type AnsibleVerdict = (
   { readonly agrees: true } | { readonly difference: string } | { readonly unanswered: string }
 ) & {
   /** The hosts that the edit restores. Undefined if the edit only removes hosts. */
@@ -47,34 +47,36 @@ export const ansibleCheckInput = (files: readonly FileBeforeAndAfter[]): Buffer 
  * a result, no inventory code runs, and a vault password is needed only if the file itself contains a secret.
  */
 export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string {
-  const names = files.map(({ path }, at) => `${at}-hosts${/\.[A-Za-z0-9]+$/.exec(path)?.[0] ?? ""}`);
-  const written = (folder: "before" | "after") =>
-    files.map((file, at) => `head -c ${file[folder].length} > ${quote(`${folder}/${names[at] ?? ""}`)}`).join("\n");
-  const ask = (folder: "before" | "after") =>
+  const names = files.map(({ path }, index) => `${index}-hosts${/\.[A-Za-z0-9]+$/.exec(path)?.[0] ?? ""}`);
+  const writeFiles = (folder: "before" | "after") =>
+    files
+      .map((file, index) => `head -c ${file[folder].length} > ${quote(`${folder}/${names[index] ?? ""}`)}`)
+      .join("\n");
+  const listCommand = (folder: "before" | "after") =>
     `ask ${folder} ${names.map((name) => `-i ${quote(`${folder}/${name}`)}`).join(" ")}`;
   return withFramedOutput(`if ! command -v ansible-inventory >/dev/null 2>&1; then value absent; exit 0; fi
 umask 077
 dir=$(mktemp -d) || exit 1
 ${cleanupOnExit('cd /; rm -rf -- "$dir"')}
 cd "$dir" && mkdir before after && : > ansible.cfg || exit 1
-${written("before")}
-${written("after")}
+${writeFiles("before")}
+${writeFiles("after")}
 unset ANSIBLE_INVENTORY ANSIBLE_VAULT_PASSWORD_FILE
 export HOME="$dir" LC_ALL=C.UTF-8 ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
 export ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true
 ask() { n=$1; shift; timeout ${ansibleTimeout} ansible-inventory "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
-${ask("before")} &
-${ask("after")} &
+${listCommand("before")} &
+${listCommand("after")} &
 wait
 for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
 }
 
-export function readAnsibleAnswer(stdout: string, expected: ExpectedHosts): AnsibleAnswer {
+export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): AnsibleVerdict {
   const parts = parseFramedOutput(stdout);
   if (parts.has("absent")) return { unanswered: "it is not installed there" };
-  const before = readInventoryList(parts.get("before"));
+  const before = parseInventoryList(parts.get("before"));
   if (typeof before === "string") return { unanswered: `it cannot read the inventory as it is (${before})` };
-  const after = readInventoryList(parts.get("after"));
+  const after = parseInventoryList(parts.get("after"));
   if (typeof after === "string") return { difference: `it could not read the inventory any more (${after})` };
   const difference = unexpectedDifference(before, after, expected);
   return difference === undefined ? { agrees: true } : { difference };
@@ -85,7 +87,7 @@ interface AnsibleInventoryList {
   readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
-function readInventoryList(part: OutputPart | undefined): AnsibleInventoryList | string {
+function parseInventoryList(part: OutputPart | undefined): AnsibleInventoryList | string {
   if (part === undefined) return "no answer";
   if (part.state !== 0) return part.state === 124 ? `not within ${ansibleTimeout} s` : `exit ${part.state}`;
   try {
@@ -114,28 +116,29 @@ function unexpectedDifference(
   if (back && countListings(after, hosts) <= countListings(before, hosts))
     return `${[...hosts].join(", ")} would not be there`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
-    const [was, now] = [before.groups.get(name), after.groups.get(name)];
+    const [previous, current] = [before.groups.get(name), after.groups.get(name)];
     const stays = (host: string): boolean => keeps?.get(host)?.has(name) === true;
-    const there = (back ? was : now)?.hosts.find(
+    const listedHost = (back ? previous : current)?.hosts.find(
       (host) => hosts.has(host) && !stays(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
     );
-    if (there !== undefined && !back) return `${there} would still be in the group ${name}`;
-    if (there !== undefined && now?.hosts.includes(there) !== true) return `${there} would leave the group ${name}`;
+    if (listedHost !== undefined && !back) return `${listedHost} would still be in the group ${name}`;
+    if (listedHost !== undefined && current?.hosts.includes(listedHost) !== true)
+      return `${listedHost} would leave the group ${name}`;
     const kept = (names: readonly string[] = []): Set<string> =>
       new Set(names.filter((item) => (!hosts.has(item) || stays(item)) && item !== "ungrouped"));
     for (const what of ["hosts", "children"] as const) {
-      const [old, other] = [kept(was?.[what]), kept(now?.[what])];
-      const lost = [...old].find((item) => !other.has(item));
+      const [oldItems, newItems] = [kept(previous?.[what]), kept(current?.[what])];
+      const lost = [...oldItems].find((item) => !newItems.has(item));
       if (lost !== undefined) return `${lost} would leave the group ${name}`;
-      const added = [...other].find((item) => !old.has(item));
+      const added = [...newItems].find((item) => !oldItems.has(item));
       if (added !== undefined) return `${added} would join the group ${name}`;
     }
   }
-  for (const [host, was] of Object.entries(before.variables)) {
+  for (const [host, previous] of Object.entries(before.variables)) {
     if (hosts.has(host)) continue;
-    const now = after.variables[host] ?? {};
-    const key = [...new Set([...Object.keys(was), ...Object.keys(now)])].find(
-      (variable) => sortedKeysJson(was[variable]) !== sortedKeysJson(now[variable]),
+    const current = after.variables[host] ?? {};
+    const key = [...new Set([...Object.keys(previous), ...Object.keys(current)])].find(
+      (variable) => sortedKeysJson(previous[variable]) !== sortedKeysJson(current[variable]),
     );
     if (key !== undefined) return `${host} would have another value of ${key}`;
   }

@@ -5,17 +5,17 @@ import { dirname, join, resolve } from "node:path";
 import {
   type Environment,
   expandVariables,
-  inventoryOfAnsibleCfg,
+  parseInventoryOption,
   isUnexpandedPath,
-  logInOfAnsibleCfg,
-  logInOfEnvironment,
+  loginFromAnsibleCfg,
+  loginFromEnvironment,
   requireExpandedInventory,
   singleInventory,
 } from "../../formats/inventory/ansible-cfg.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
 
-export interface AnsibleSurroundings {
+export interface AnsibleContext {
   readonly environment: Environment;
   /** The project folder, in which pulumi runs. */
   readonly folder: string;
@@ -30,7 +30,7 @@ export interface DefaultInventory {
   readonly through: string;
 }
 
-const surroundingsOfProcess = (): AnsibleSurroundings => ({
+const currentContext = (): AnsibleContext => ({
   environment: process.env,
   folder: process.cwd(),
   home: homedir(),
@@ -41,29 +41,29 @@ const surroundingsOfProcess = (): AnsibleSurroundings => ({
  * Searches in Ansible's order: ANSIBLE_INVENTORY, ANSIBLE_CONFIG, and then `ansible.cfg` in the project folder (unless
  * it is world-writable), the home folder and /etc/ansible. @throws Refusal unless the setting is a single path
  */
-export function defaultInventory(surroundings: AnsibleSurroundings = surroundingsOfProcess()): DefaultInventory {
+export function defaultInventory(context: AnsibleContext = currentContext()): DefaultInventory {
   const locate = (value: string, from: string, source: string): string => {
-    const expanded = expandAnsiblePath(value, surroundings);
+    const expanded = expandAnsiblePath(value, context);
     requireExpandedInventory(expanded, source);
     return resolve(from, expanded);
   };
-  const named = surroundings.environment["ANSIBLE_INVENTORY"];
-  if (named !== undefined && named !== "") {
-    const path = locate(singleInventory(named, "ANSIBLE_INVENTORY"), surroundings.folder, "ANSIBLE_INVENTORY");
+  const fromEnvironment = context.environment["ANSIBLE_INVENTORY"];
+  if (fromEnvironment !== undefined && fromEnvironment !== "") {
+    const path = locate(singleInventory(fromEnvironment, "ANSIBLE_INVENTORY"), context.folder, "ANSIBLE_INVENTORY");
     return { path, through: "which ANSIBLE_INVENTORY of pulumi's environment names" };
   }
-  const { config, passedOver } = findAnsibleCfg(surroundings);
-  const besides = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
-  const system = join(surroundings.system, "hosts");
-  if (config === undefined) return { path: system, through: `Ansible's default: there is no ansible.cfg${besides}` };
-  const value = inventoryOfAnsibleCfg(readAnsibleCfg(config), config);
+  const { config, passedOver } = findAnsibleCfg(context);
+  const skipNote = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
+  const system = join(context.system, "hosts");
+  if (config === undefined) return { path: system, through: `Ansible's default: there is no ansible.cfg${skipNote}` };
+  const value = parseInventoryOption(readAnsibleCfg(config), config);
   return value === undefined
-    ? { path: system, through: `Ansible's default: ${config} names none${besides}` }
-    : { path: locate(value, dirname(config), config), through: `which ${config} names${besides}` };
+    ? { path: system, through: `Ansible's default: ${config} names none${skipNote}` }
+    : { path: locate(value, dirname(config), config), through: `which ${config} names${skipNote}` };
 }
 
 /** Lists the folders from which Ansible is likely to be run for this inventory. */
-export const foldersNear = (inventory: string): string[] => [
+export const ansibleWorkFolders = (inventory: string): string[] => [
   process.cwd(),
   inventory,
   dirname(inventory),
@@ -71,16 +71,16 @@ export const foldersNear = (inventory: string): string[] => [
 ];
 
 /** Reads the login settings from the environment, and from `ansible.cfg` near the inventory. @throws Refusal */
-export function defaultLogIn(inventory: string): Map<string, string> {
-  const surroundings = surroundingsOfProcess();
-  const hasOwn = (folder: string): boolean => folder !== surroundings.system && existsSync(join(folder, "ansible.cfg"));
-  const there = { ...surroundings, folder: foldersNear(inventory).find(hasOwn) ?? surroundings.folder };
-  const { config } = findAnsibleCfg(there);
-  const logIn = config === undefined ? new Map<string, string>() : logInOfAnsibleCfg(readAnsibleCfg(config), config);
-  const key = expandAnsiblePath(logIn.get("ansible_private_key_file") ?? "", there);
+export function defaultLoginSettings(inventory: string): Map<string, string> {
+  const context = currentContext();
+  const hasConfig = (folder: string): boolean => folder !== context.system && existsSync(join(folder, "ansible.cfg"));
+  const nearInventory = { ...context, folder: ansibleWorkFolders(inventory).find(hasConfig) ?? context.folder };
+  const { config } = findAnsibleCfg(nearInventory);
+  const login = config === undefined ? new Map<string, string>() : loginFromAnsibleCfg(readAnsibleCfg(config), config);
+  const key = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", nearInventory);
   if (config !== undefined && key !== "")
-    logIn.set("ansible_private_key_file", isUnexpandedPath(key) ? key : resolve(dirname(config), key));
-  return new Map([...logIn, ...logInOfEnvironment(surroundings.environment)]);
+    login.set("ansible_private_key_file", isUnexpandedPath(key) ? key : resolve(dirname(config), key));
+  return new Map([...login, ...loginFromEnvironment(context.environment)]);
 }
 
 function readAnsibleCfg(path: string): string {
@@ -88,32 +88,32 @@ function readAnsibleCfg(path: string): string {
   return readFileSync(path, "utf8");
 }
 
-function findAnsibleCfg(surroundings: AnsibleSurroundings): {
+function findAnsibleCfg(context: AnsibleContext): {
   config: string | undefined;
   passedOver: string | undefined;
 } {
-  const inCheckout = join(surroundings.folder, "ansible.cfg");
-  const isOpen = (statSync(surroundings.folder).mode & 0o002) !== 0;
-  const passedOver = isOpen && existsSync(inCheckout) ? inCheckout : undefined;
-  const given = surroundings.environment["ANSIBLE_CONFIG"];
+  const inCheckout = join(context.folder, "ansible.cfg");
+  const isWorldWritable = (statSync(context.folder).mode & 0o002) !== 0;
+  const passedOver = isWorldWritable && existsSync(inCheckout) ? inCheckout : undefined;
+  const given = context.environment["ANSIBLE_CONFIG"];
   const candidates = [
     ...(given === undefined || given === ""
       ? []
-      : [inFolder(resolve(surroundings.folder, expandAnsiblePath(given, surroundings)))]),
-    ...(isOpen ? [] : [inCheckout]),
-    join(surroundings.home, ".ansible.cfg"),
-    join(surroundings.system, "ansible.cfg"),
+      : [toConfigFile(resolve(context.folder, expandAnsiblePath(given, context)))]),
+    ...(isWorldWritable ? [] : [inCheckout]),
+    join(context.home, ".ansible.cfg"),
+    join(context.system, "ansible.cfg"),
   ];
   return { config: candidates.find((path) => existsSync(path)), passedOver };
 }
 
-const inFolder = (path: string): string =>
+const toConfigFile = (path: string): string =>
   existsSync(path) && statSync(path).isDirectory() ? join(path, "ansible.cfg") : path;
 
 /** Expands `{{CWD}}`, environment variables and the user's own `~`, as Ansible does in the paths of its settings. */
 export function expandAnsiblePath(
   path: string,
-  { environment, folder, home }: AnsibleSurroundings = surroundingsOfProcess(),
+  { environment, folder, home }: AnsibleContext = currentContext(),
 ): string {
   const expanded = expandVariables(path.split("{{CWD}}").join(folder), { HOME: home, ...environment });
   const [tilde, user = ""] = /^~([^/]*)/.exec(expanded) ?? [];

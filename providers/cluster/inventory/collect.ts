@@ -6,68 +6,68 @@ import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { encodeLike, originalBytes } from "../../remote/host/files.ts";
 import { type ScriptRunner, queryHost } from "../../remote/host/host.ts";
-import { administratorsEnvironment, thisMachine } from "../../remote/machine/local-host.ts";
+import { userEnvironment, thisMachine } from "../../remote/machine/local-host.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
 import {
-  type AnsibleAnswer,
+  type AnsibleVerdict,
   type AnsibleCheck,
   type FileBeforeAndAfter,
   ansibleCheckInput,
   ansibleCheckScript,
   ansibleTimeout,
-  readAnsibleAnswer,
+  parseAnsibleVerdict,
 } from "./ansible-check.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
   editableFiles,
-  inventoryFacts,
+  parseInventoryFacts,
   inventoryFiles,
   inventoryProbe,
   keptCopiesProbe,
   withGitFacts,
   withKeptCopies,
 } from "./facts.ts";
-import { gitProbe, readGitFacts } from "./git.ts";
-import { ansibleVariablesScript, environmentAsInput, readAnsibleVariables } from "./variables/ansible.ts";
+import { gitProbe, parseGitFacts } from "./git.ts";
+import { ansibleVariablesScript, environmentAsInput, parseAnsibleVariables } from "./variables/ansible.ts";
 
 /**
  * Never throws. Runs Ansible only if there are variable files, and runs it again only after a file has changed.
  * @param pattern see `inventoryProbe`
  * @param previous the result of an earlier probe, which is reused if the files are unchanged
  */
-export async function askForInventory(
+export async function probeInventory(
   machine: ScriptRunner,
   path: string,
-  words = "",
-  like?: InventoryTexts,
+  pattern = "",
+  previous?: InventoryTexts,
 ): Promise<InventoryFacts | Unreachable> {
   const options = { what: "reading the inventory", deadline: 60, limit: 10 * maxFileBytes };
-  const read = (stdout: string) => inventoryFacts(stdout, path, like);
-  const facts = await queryHost(machine, inventoryProbe(path, words), options, read);
+  const read = (stdout: string) => parseInventoryFacts(stdout, path, previous);
+  const facts = await queryHost(machine, inventoryProbe(path, pattern), options, read);
   if (!isReachable(facts)) return facts;
   const { files, beside } = facts.texts;
   if (beside === noVarsFiles || beside.byAnsible !== undefined) return facts;
-  const byAnsible = await askForVariables(machine, path);
+  const byAnsible = await probeVariables(machine, path);
   if (!isReachable(byAnsible)) return byAnsible;
   const unread = byAnsible.size === 0 ? beside.unread : [];
   return { ...facts, texts: new InventoryTexts(files, undefined, { ...beside, byAnsible, unread }) };
 }
 
-function askForVariables(machine: ScriptRunner, path: string): Promise<Map<string, Variables> | Unreachable> {
-  const isHere = machine.name === thisMachine.name;
-  const stdin = environmentAsInput(isHere ? administratorsEnvironment() : {});
-  const script = ansibleVariablesScript(path, isHere ? process.cwd() : ".");
+function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string, Variables> | Unreachable> {
+  const isLocal = machine.name === thisMachine.name;
+  const stdin = environmentAsInput(isLocal ? userEnvironment() : {});
+  const script = ansibleVariablesScript(path, isLocal ? process.cwd() : ".");
   const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20, stdin };
-  return queryHost(machine, script, options, readAnsibleVariables);
+  return queryHost(machine, script, options, parseAnsibleVariables);
 }
 
 /** If git fails, the inventory is treated as not being in a repository. Never throws. */
-export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
+export async function addGitFacts(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
   const answer = await queryHost(thisMachine, gitProbe(paths, home), options, (stdout) =>
-    readGitFacts(stdout, paths.length),
+    parseGitFacts(stdout, paths.length),
   );
   return "unreachable" in answer ? facts : withGitFacts(facts, answer);
 }
@@ -85,18 +85,18 @@ const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: Inven
 export async function compareInAnsible(
   machine: ScriptRunner,
   { inventory, edits, expected, known }: AnsibleCheck,
-): Promise<AnsibleAnswer> {
+): Promise<AnsibleVerdict> {
   const strays = (inventory.strays ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
   const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {
     const before = originalBytes(file);
     return { path: file.path, before, after: encodeLike(before, textAfterEdits(edits, file)) };
   });
   const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
-  const question = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
+  const cacheKey = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
   const options = { what: "asking ansible-inventory", deadline: 2 * ansibleTimeout + 20, stdin, limit: 256 * 2 ** 20 };
-  const stdout = known.get(question) ?? (await machine.ask(script, options)).stdout;
-  const answer = readAnsibleAnswer(stdout, expected);
+  const stdout = known.get(cacheKey) ?? (await machine.ask(script, options)).stdout;
+  const answer = parseAnsibleVerdict(stdout, expected);
   // Failures, such as a timeout or a missing program, may be temporary, so they are not cached.
-  if ("agrees" in answer) known.set(question, stdout);
+  if ("agrees" in answer) known.set(cacheKey, stdout);
   return answer;
 }

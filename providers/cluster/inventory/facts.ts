@@ -1,6 +1,6 @@
 /** The script that reads an inventory (a file or a folder) on its machine, and the parser of its output. */
 import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
-import { firstContentLine, inventoryForm } from "../../formats/inventory/model/inventory.ts";
+import { firstContentLine, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
 import {
@@ -13,7 +13,7 @@ import {
 } from "../host/framed-output.ts";
 import { identityProbe } from "../host/probe.ts";
 import type { GitFacts } from "./git.ts";
-import { variableFilesProbe, variablesBeside } from "./variables/files.ts";
+import { variableFilesProbe, parseVarsFiles } from "./variables/files.ts";
 
 export interface InventoryFileFacts extends FileFacts {
   /** The resolved path, which differs from `path` if that is a link. */
@@ -50,12 +50,12 @@ export interface InventoryFacts {
 }
 
 /** The limits for an inventory folder: the number of files, and their total size. */
-const mostFiles = 100;
-const mostBytes = 4 * maxFileBytes;
+const maxFiles = 100;
+const maxTotalBytes = 4 * maxFileBytes;
 /** The limit for the total size of the files that only openshift-ansible's playbooks read. */
-const mostOfStrays = maxFileBytes;
+const maxIgnoredBytes = maxFileBytes;
 /** The maximum number of variable files to search in each location. */
-const mostVars = 500;
+const maxVariableFiles = 500;
 
 /** Returns the inventory's files in Ansible's order, without the `strays` that only openshift-ansible reads. */
 export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFileFacts[] => texts.files;
@@ -78,7 +78,7 @@ export const editableFiles = (facts: InventoryFacts): readonly InventoryFileFact
 ];
 
 /** Returns the path of the inventory as the administrator gave it, which is a file or a folder. */
-export const inventoryPlace = ({ folder, texts }: InventoryFacts): string => folder ?? texts.files[0]?.path ?? "";
+export const inventoryPathOf = ({ folder, texts }: InventoryFacts): string => folder ?? texts.files[0]?.path ?? "";
 
 /**
  * Reads an inventory without changing it. A folder is read as in Ansible 2.6 to 2.14: recursively, in byte order, and
@@ -86,7 +86,7 @@ export const inventoryPlace = ({ folder, texts }: InventoryFacts): string => fol
  * openshift-ansible 3.11 ignores fewer extensions; the extra files that it reads are reported as `strays`.
  * @param pattern a regular expression to search for in the variable files; if empty, they are not searched
  */
-export const inventoryProbe = (path: string, words = ""): string =>
+export const inventoryProbe = (path: string, pattern = ""): string =>
   withFramedOutput(`${identityProbe}
 count=0 total=0 strays=0 strayed=0
 kept() { for one in "$1".before-*; do
@@ -101,14 +101,14 @@ one() { # path, its number
   if shebang "$1"; then frame "file:$2" script; return 0; fi
   size=$(stat -Lc %s -- "$1" 2>/dev/null || echo 0)
   case $2 in
-    s*) [ "$size" -gt ${mostOfStrays} ] || strayed=$((strayed + size)); [ "$size" -le ${mostOfStrays} ] && [ $strayed -le ${mostOfStrays} ] ;;
-    *) total=$((total + size)); [ $total -le ${mostBytes} ] ;;
+    s*) [ "$size" -gt ${maxIgnoredBytes} ] || strayed=$((strayed + size)); [ "$size" -le ${maxIgnoredBytes} ] && [ $strayed -le ${maxIgnoredBytes} ] ;;
+    *) total=$((total + size)); [ $total -le ${maxTotalBytes} ] ;;
   esac || { frame "file:$2" large; return 0; }
   file "file:$2" "$1"
 }
 read_too() {
-  if [ -z "$2" ]; then count=$((count + 1)); [ $count -gt ${mostFiles} ] || one "$1" $count
-  else strays=$((strays + 1)); [ $strays -gt ${mostFiles} ] || one "$1" s$strays; fi
+  if [ -z "$2" ]; then count=$((count + 1)); [ $count -gt ${maxFiles} ] || one "$1" $count
+  else strays=$((strays + 1)); [ $strays -gt ${maxFiles} ] || one "$1" s$strays; fi
 }
 walk() { for entry in "$1"/*; do # folder, how deep, stray
   [ -e "$entry" ] || [ -L "$entry" ] || continue
@@ -126,19 +126,19 @@ value count "$count"
 value strays "$strays"
 if [ -d "$root" ]; then beside=\${root%/}; else beside=$(dirname -- "$root"); fi
 ${variableFilesProbe}
-${words === "" ? "" : besideProbe(words)}`);
+${pattern === "" ? "" : variableMentionsShell(pattern)}`);
 
 /** The playbook folders of the openshift-ansible package. Ansible also reads variables next to a playbook. */
-const playbooks = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/openshift-ansible/playbooks"];
+const playbookFolders = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/openshift-ansible/playbooks"];
 
 /** Lists the `host_vars` entries, and the lines in variable files that mention a retiring host. */
-const besideProbe = (words: string): string => `
-for dir in "$beside" ${playbooks.join(" ")}; do
+const variableMentionsShell = (pattern: string): string => `
+for dir in "$beside" ${playbookFolders.join(" ")}; do
   for entry in "$dir/host_vars"/*; do [ ! -e "$entry" ] || value hostvars "$entry"; done
   { ls -dt -- "$dir/host_vars"/retired-[0-9]* 2>/dev/null || :; } | while IFS= read -r aside; do
     for entry in "$aside"/*; do [ ! -e "$entry" ] || value aside "$entry"; done; done
-  { find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' 2>/dev/null || :; } | sort | head -n ${mostVars} | while IFS= read -r file; do
-    lines=$(timeout 5 grep -aniE -m 50 -e ${quote(words)} -- "$file" 2>/dev/null | cut -d : -f 1 | tr '\\n' ,)
+  { find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' 2>/dev/null || :; } | sort | head -n ${maxVariableFiles} | while IFS= read -r file; do
+    lines=$(timeout 5 grep -aniE -m 50 -e ${quote(pattern)} -- "$file" 2>/dev/null | cut -d : -f 1 | tr '\\n' ,)
     [ -z "$lines" ] || value named "$lines $file"
   done
 done
@@ -148,13 +148,17 @@ done
  * Parses the output of `inventoryProbe`, or returns the reason why the inventory cannot be edited.
  * @param previous the result of an earlier probe, which is reused if the files are unchanged
  */
-export function inventoryFacts(stdout: string, path: string, like?: InventoryTexts): InventoryFacts | Unreachable {
+export function parseInventoryFacts(
+  stdout: string,
+  path: string,
+  previous?: InventoryTexts,
+): InventoryFacts | Unreachable {
   const all = parseFramesInOrder(stdout);
   const parts = new Map(all);
   const isFolder = parts.has("folder");
   const count = Number(partUtf8(parts.get("count")));
   if (!(count >= 0) || !parts.has("count")) return { unreachable: `the answer about ${path} is not understood` };
-  if (count > mostFiles) return { unreachable: `${path} has more than ${mostFiles} files; name one file` };
+  if (count > maxFiles) return { unreachable: `${path} has more than ${maxFiles} files; name one file` };
   const listed = (name: string): string[] => all.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
   const notRead = listed("ignored");
   const files: InventoryFileFacts[] = [];
@@ -163,25 +167,25 @@ export function inventoryFacts(stdout: string, path: string, like?: InventoryTex
     const name = isFolder ? partUtf8(parts.get(`path:${n}`)) : path;
     const part = parts.get(`file:${n}`);
     if (isFolder && part?.state === "script") scripts.push(name);
-    if (isFolder && part?.state === 0 && isForeign(part)) notRead.push(name);
+    if (isFolder && part?.state === 0 && isKeyOrBinary(part)) notRead.push(name);
     if (scripts.includes(name) || notRead.includes(name)) continue;
-    const flaw = fileFlaw(name, part);
-    if (flaw !== undefined) return { unreachable: flaw };
-    files.push(inventoryFileFacts(parts, String(n), name));
+    const problem = findFileProblem(name, part);
+    if (problem !== undefined) return { unreachable: problem };
+    files.push(parseFileFacts(parts, String(n), name));
   }
-  const twice = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
-  if (twice !== undefined)
-    return { unreachable: `${twice.path} is ${twice.real ?? ""} once more; take one of the two links away` };
-  const others = straysIn(parts);
+  const duplicate = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
+  if (duplicate !== undefined)
+    return { unreachable: `${duplicate.path} is ${duplicate.real ?? ""} once more; take one of the two links away` };
+  const others = parseIgnoredFiles(parts);
   if (files.length === 0 && scripts[0] !== undefined)
-    return { unreachable: fileFlaw(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
+    return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
   if (files.length === 0)
     return {
-      unreachable: `the folder ${path} has no file that Ansible would read${notReadInWords([...notRead, ...others.strays.map((file) => file.path)])}; name a file`,
+      unreachable: `the folder ${path} has no file that Ansible would read${describeNotRead([...notRead, ...others.strays.map((file) => file.path)])}; name a file`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
-    texts: new InventoryTexts(files, like, variablesBeside(all, hashes, like?.beside)),
+    texts: new InventoryTexts(files, previous, parseVarsFiles(all, hashes, previous?.beside)),
     ...(isFolder && {
       folder: path,
       scripts: [...scripts, ...others.scripts],
@@ -191,43 +195,39 @@ export function inventoryFacts(stdout: string, path: string, like?: InventoryTex
     }),
     hostVars: listed("hostvars"),
     ...(parts.has("aside") && { varsAside: listed("aside") }),
-    named: listed("named").flatMap(mentionOf),
+    named: listed("named").flatMap(parseMention),
   };
 }
 
-const inventoryFileFacts = (
-  parts: ReadonlyMap<string, OutputPart>,
-  number: string,
-  path: string,
-): InventoryFileFacts => {
+const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, number: string, path: string): InventoryFileFacts => {
   const real = partUtf8(parts.get(`real:${number}`)) || path;
-  const kept = keptCopiesIn(real, partUtf8(parts.get(`kept:${number}`)));
+  const kept = parseCopyNames(real, partUtf8(parts.get(`kept:${number}`)));
   return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
 };
 
 /** An unreadable file here is only reported. It does not make the whole inventory unreadable. */
-function straysIn(parts: ReadonlyMap<string, OutputPart>) {
+function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
   const strays: InventoryFileFacts[] = [];
   const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
   const count = Number(partUtf8(parts.get("strays")));
-  for (let n = 1; n <= Math.min(count, mostFiles); n += 1) {
+  for (let n = 1; n <= Math.min(count, maxFiles); n += 1) {
     const path = partUtf8(parts.get(`path:s${n}`));
     const part = parts.get(`file:s${n}`);
     if (part?.state === "script") scripts.push(path);
     else if (part?.state !== 0) unseen.push(path);
-    else if (isForeign(part)) notRead.push(path);
+    else if (isKeyOrBinary(part)) notRead.push(path);
     else if (strays.every(({ real }) => real !== partUtf8(parts.get(`real:s${n}`))))
-      strays.push(inventoryFileFacts(parts, `s${n}`, path));
+      strays.push(parseFileFacts(parts, `s${n}`, path));
   }
-  if (count > mostFiles) unseen.push(`${count - mostFiles} more`);
+  if (count > maxFiles) unseen.push(`${count - maxFiles} more`);
   return { strays, scripts, notRead, unseen };
 }
 
 /** Detects a key, a certificate or a binary file. Ansible warns about such a file and continues with the others. */
-const isForeign = (part: OutputPart): boolean =>
+const isKeyOrBinary = (part: OutputPart): boolean =>
   part.bytes.subarray(0, 8000).includes(0) || firstContentLine(partUtf8(part).slice(0, 8000)).startsWith("-----BEGIN ");
 
-function mentionOf(text: string): NonNullable<InventoryFacts["named"]>[number][] {
+function parseMention(text: string): NonNullable<InventoryFacts["named"]>[number][] {
   const [, lines = "", path = ""] = /^([\d,]+) (.*)$/s.exec(text) ?? [];
   return path === "" ? [] : [{ path, lines: lines.split(",").filter(Boolean).map(Number) }];
 }
@@ -239,22 +239,22 @@ export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet
   });
 
 /** Returns the original path of a `host_vars` entry that was moved aside. */
-export const placeOfHostVars = (aside: string): string => aside.replace(/\/[^/]+(\/[^/]+)$/, "$1");
+export const originalHostVarsPath = (movedPath: string): string => movedPath.replace(/\/[^/]+(\/[^/]+)$/, "$1");
 
-const notReadInWords = (notRead: readonly string[]): string =>
+const describeNotRead = (notRead: readonly string[]): string =>
   notRead.length === 0 ? "" : ` (not read: ${notRead.map((name) => escapeControls(name)).join(", ")})`;
 
-function fileFlaw(path: string, part: OutputPart | undefined): string | undefined {
+function findFileProblem(path: string, part: OutputPart | undefined): string | undefined {
   if (part === undefined || part.state === "absent") return `${path} is not there`;
   if (part.state === "large")
-    return `${path} is larger than ${maxFileBytes / 2 ** 20} MiB, or its folder than ${mostBytes / 2 ** 20} MiB`;
+    return `${path} is larger than ${maxFileBytes / 2 ** 20} MiB, or its folder than ${maxTotalBytes / 2 ** 20} MiB`;
   if (part.state === "script")
     return `${path} is a script that prints an inventory: it is not run, and what it prints cannot be edited; take the host out at its source, and name a file here`;
   if (part.state !== 0) return `${path} is no readable file`;
   if (part.bytes.includes(0))
     return `${path} holds zero bytes, as UTF-16 of Windows does, and Ansible cannot read it: save it as UTF-8`;
   const text = partUtf8(part);
-  return inventoryForm({ path, text }) === "yaml" && /^["']?plugin["']?\s*:\s*\S/m.test(text)
+  return detectInventoryFormat({ path, text }) === "yaml" && /^["']?plugin["']?\s*:\s*\S/m.test(text)
     ? `${path} is the configuration of an inventory plugin: the hosts come from elsewhere; take the host out there, and name a file here`
     : undefined;
 }
@@ -263,20 +263,20 @@ function fileFlaw(path: string, part: OutputPart | undefined): string | undefine
  * Matches copies such as `hosts.before-213301-a1b2c3.cfg`, or `….2.cfg` for a second copy in one run. Both Ansible and
  * openshift-ansible ignore `.cfg` files. Earlier releases used `.orig`, no extension, or a trailing number.
  */
-const keptCopyEnding = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
+const keptCopySuffix = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
 /** Checks whether a file is a copy that this program made before an edit. */
-export const isKeptCopy = (name: string): boolean => keptCopyEnding.test(name);
+export const isKeptCopy = (name: string): boolean => keptCopySuffix.test(name);
 
 /** Extracts the file names of the copies from lines of the form `timestamp path`, keeping their order. */
-const keptCopiesIn = (real: string, text: string): string[] =>
+const parseCopyNames = (real: string, text: string): string[] =>
   text
     .split("\n")
     .map((line) => line.replace(/^\S+ /, ""))
-    .filter((path) => path.startsWith(real) && keptCopyEnding.exec(path)?.index === real.length)
+    .filter((path) => path.startsWith(real) && keptCopySuffix.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
 /** How many copies of each file are read if a declared master is missing from the inventory. */
-const mostCopiesRead = 8;
+const maxCopiesRead = 8;
 
 export const keptCopiesProbe = (facts: InventoryFacts): string =>
   withFramedOutput(
@@ -302,9 +302,7 @@ export function withKeptCopies(facts: InventoryFacts, stdout: string): Inventory
 const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: string }[] =>
   inventoryFiles(facts)
     .flatMap(({ path, real = path, kept = [] }) =>
-      kept
-        .slice(0, mostCopiesRead)
-        .map((name) => ({ of: path, path: real.slice(0, real.lastIndexOf("/") + 1) + name })),
+      kept.slice(0, maxCopiesRead).map((name) => ({ of: path, path: real.slice(0, real.lastIndexOf("/") + 1) + name })),
     )
     .map((file, at) => ({ ...file, at: `former:${at}` }));
 

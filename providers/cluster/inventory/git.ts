@@ -28,16 +28,16 @@ look() { # n path
     checked "head:$1" ${git} "$dir" show "HEAD:./$(basename -- "$2")"
   fi
 }
-${paths.map((path, at) => sh`look ${at} ${path}`).join("\n")}`);
+${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);
 
 /** The facts for each path, in order; undefined for a path outside any work tree. */
-export function readGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
+export function parseGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
   const parts = parseFramedOutput(stdout);
-  return Array.from({ length: count }, (_, at) => {
-    const state = partUtf8(parts.get(`state:${at}`));
+  return Array.from({ length: count }, (_, index) => {
+    const state = partUtf8(parts.get(`state:${index}`));
     if (state !== "clean" && state !== "changed" && state !== "untracked") return undefined;
-    const head = parts.get(`head:${at}`);
-    return { top: partUtf8(parts.get(`top:${at}`)), state, ...(head?.state === 0 && { head: head.bytes }) };
+    const head = parts.get(`head:${index}`);
+    return { top: partUtf8(parts.get(`top:${index}`)), state, ...(head?.state === 0 && { head: head.bytes }) };
   });
 }
 

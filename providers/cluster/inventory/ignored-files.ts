@@ -4,10 +4,10 @@
  */
 import type { EditedInventories, FileEdit, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { readInventory } from "../../formats/inventory/file.ts";
-import { type NamedText, byAnsibleOrder, namesInInventory } from "../../formats/inventory/files.ts";
+import { type NamedText, compareAnsibleOrder, namesInInventory } from "../../formats/inventory/files.ts";
 import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
-import { type HostDeclaration, LineRefusal, inventoryForm } from "../../formats/inventory/model/inventory.ts";
-import { groupsKeptWith, groupsOfEtcdAlone } from "../../formats/inventory/model/leave-group.ts";
+import { type HostDeclaration, LineRefusal, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
+import { groupsToKeep, etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { escapeControls, truncatedList, quote } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
@@ -19,40 +19,45 @@ const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.t
  * Like `editInventories`, but the result must be correct for both Ansible configurations. `after` is the default one's.
  * @throws Refusal also if a file lists a retiring host and cannot be edited; the message has a command to rename it
  */
-export function editFolder(
+export function editInventoryFolder(
   facts: InventoryFacts,
   leaving: readonly LeavingIdentity[],
-  firsts: readonly FirstOfGroup[],
+  firstHosts: readonly FirstOfGroup[],
 ): EditedInventories {
   const files = inventoryFiles(facts);
-  const ofInventory = facts.texts.edited(leaving, firsts);
+  const defaultResult = facts.texts.edited(leaving, firstHosts);
   // Copies made by earlier releases only cause a note.
-  const strays = straysNaming(facts, leaving).filter(({ path }) => !isKeptCopy(path));
-  if (strays.length === 0) return ofInventory;
-  const fixed = strays.filter((file) => isBackup(file) || !readAsAnsible(file).isWhole);
-  if (fixed.length > 0) throw strayRefusal(fixed, leaving);
+  const strays = ignoredFilesListing(facts, leaving).filter(({ path }) => !isKeptCopy(path));
+  if (strays.length === 0) return defaultResult;
+  const uneditable = strays.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
+  if (uneditable.length > 0) throw ignoredFilesRefusal(uneditable, leaving);
   let edits: readonly FileEdit[];
   try {
-    edits = facts.texts.other([...files, ...strays].toSorted(byAnsibleOrder)).edited(leaving, firsts).edits;
+    edits = facts.texts.other([...files, ...strays].toSorted(compareAnsibleOrder)).edited(leaving, firstHosts).edits;
   } catch (error) {
-    if (error instanceof Refusal) throw strayRefusal(strays, leaving, `; they cannot be edited: ${messageOf(error)}`);
+    if (error instanceof Refusal)
+      throw ignoredFilesRefusal(strays, leaving, `; they cannot be edited: ${messageOf(error)}`);
     throw error;
   }
-  const isSame = files.every(({ path }) => editedTextOf(ofInventory.edits, path) === editedTextOf(edits, path));
-  if (!isSame) throw strayRefusal(strays, leaving, "; with them the groups have another order");
-  return { edits, after: ofInventory.after };
+  const isSame = files.every(({ path }) => editedTextOf(defaultResult.edits, path) === editedTextOf(edits, path));
+  if (!isSame) throw ignoredFilesRefusal(strays, leaving, "; with them the groups have another order");
+  return { edits, after: defaultResult.after };
 }
 
 const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefined =>
   edits.find((edit) => edit.path === path)?.text;
 
-const strayRefusal = (files: readonly NamedText[], leaving: readonly LeavingIdentity[], why = ""): Refusal => {
+const ignoredFilesRefusal = (
+  files: readonly NamedText[],
+  leaving: readonly LeavingIdentity[],
+  detail = "",
+): Refusal => {
   const paths = files.map(({ path }) => path);
   const names = leaving.map(({ name }) => name);
   const pronoun = paths.length === 1 ? "it" : "them";
   return new Refusal(
     "stray-files",
-    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(names, 5)} up again${why}: rename ${pronoun} so that neither reads ${pronoun}, with \`${renameCommand(paths)}\``,
+    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(names, 5)} up again${detail}: rename ${pronoun} so that neither reads ${pronoun}, with \`${renameCommand(paths)}\``,
   );
 };
 
@@ -67,15 +72,18 @@ export const renameCommand = (paths: readonly string[]): string => {
 };
 
 /** Finds the ignored files that list one of these hosts under any of its names. */
-function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
+function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
   const { strays = [] } = facts;
   if (strays.length === 0 || hosts.length === 0) return [];
   const all = facts.texts.read();
-  const ofEtcd = groupsOfEtcdAlone(all.resolved);
-  const matcher = (some: readonly LeavingIdentity[], isLeft: (group: string) => boolean) => {
-    const [names, is] = [new Set(some.flatMap((host) => [...namesInInventory(all, host)])), anyHostMatcher(some)];
+  const etcdGroups = etcdOnlyGroups(all.resolved);
+  const matcher = (targets: readonly LeavingIdentity[], leavesGroup: (group: string) => boolean) => {
+    const [names, matchesHost] = [
+      new Set(targets.flatMap((host) => [...namesInInventory(all, host)])),
+      anyHostMatcher(targets),
+    ];
     return ({ name, variables, group }: HostDeclaration): boolean =>
-      isLeft(group) && (names.has(name) || is(name) || is(ansibleHostIn(variables)));
+      leavesGroup(group) && (names.has(name) || matchesHost(name) || matchesHost(ansibleHostIn(variables)));
   };
   const matchers = [
     matcher(
@@ -84,28 +92,30 @@ function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]):
     ),
     matcher(
       hosts.filter(({ onlyEtcd }) => onlyEtcd),
-      (group) => ofEtcd.has(group),
+      (group) => etcdGroups.has(group),
     ),
     ...hosts.flatMap((host) => {
-      const kept = host.keeps && groupsKeptWith(all.resolved, host.keeps);
+      const kept = host.keeps && groupsToKeep(all.resolved, host.keeps);
       return kept ? matcher([host], (group) => !kept.has(group)) : [];
     }),
   ];
-  return strays.filter((file) => readAsAnsible(file).hosts.some((entry) => matchers.some((isMeant) => isMeant(entry))));
+  return strays.filter((file) =>
+    parseLikeAnsible(file).hosts.some((entry) => matchers.some((matches) => matches(entry))),
+  );
 }
 
 /** Returns each ignored file that lists hosts. `alone` has the hosts that only openshift-ansible's playbooks see. */
-export function straysWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
+export function ignoredFilesWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
   const known = new Set(facts.texts.read().resolved.hosts.keys());
   return (facts.strays ?? []).flatMap((file) => {
-    const names = [...new Set(readAsAnsible(file).hosts.map(({ name }) => name))];
+    const names = [...new Set(parseLikeAnsible(file).hosts.map(({ name }) => name))];
     return names.length === 0 ? [] : [{ path: file.path, alone: names.filter((name) => !known.has(name)) }];
   });
 }
 
 /** Parses a file as Ansible does. From a malformed INI file, it returns the hosts above the invalid line. */
-function readAsAnsible({ path, text }: NamedText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
-  const form = inventoryForm({ path, text });
+function parseLikeAnsible({ path, text }: NamedText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
+  const form = detectInventoryFormat({ path, text });
   const lines = text.split("\n");
   for (let count = lines.length; count > 0;)
     try {
@@ -113,8 +123,8 @@ function readAsAnsible({ path, text }: NamedText): { hosts: readonly HostDeclara
       return { hosts, isWhole: count === lines.length };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      const bad = error instanceof LineRefusal ? error.line : 1;
-      count = form === "yaml" ? 0 : Math.min(bad, count) - 1;
+      const badLine = error instanceof LineRefusal ? error.line : 1;
+      count = form === "yaml" ? 0 : Math.min(badLine, count) - 1;
     }
   return { hosts: [], isWhole: false };
 }

@@ -28,7 +28,7 @@ export interface ClusterLeftovers {
 
 const row = (key: string, value: string): string =>
   `{{$i.kind}}|{{with $i.metadata.namespace}}{{.}}{{else}}-{{end}}|{{$i.metadata.name}}|${key}|${value}{{"\\n"}}`;
-const leader = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${row("leader", "{{.}}")}{{end}}{{end}}`;
+const leaderRow = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${row("leader", "{{.}}")}{{end}}{{end}}`;
 const endpointAddresses = ["addresses", "notReadyAddresses"]
   .map((list) => `{{range .${list}}}${row("addresses", "{{.ip}}")}{{end}}`)
   .join("");
@@ -36,7 +36,7 @@ const each = (body: string): string => `go-template={{range $i := .items}}${body
 const containerArguments = ["command", "args"].map((list) => `{{range .${list}}}{{printf "%q " .}}{{end}}`).join("");
 const containerVariables = `{{range .env}}{{with .value}}{{printf "%q " .}}{{end}}{{end}}`;
 
-const data = `{{range $k, $v := $i.data}}${row("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
+const dataRows = `{{range $k, $v := $i.data}}${row("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
 
 interface ObjectQuery {
   readonly what: string;
@@ -57,7 +57,7 @@ const controlPlaneQueries: readonly ObjectQuery[] = [
   listQuery(
     "endpoints,configmaps",
     "kube-system",
-    `${leader}{{range .subsets}}${endpointAddresses}{{end}}{{if eq $i.metadata.name "calico-config"}}${data}{{end}}`,
+    `${leaderRow}{{range .subsets}}${endpointAddresses}{{end}}{{if eq $i.metadata.name "calico-config"}}${dataRows}{{end}}`,
   ),
   listQuery("leases", "kube-system", row("holderIdentity", "{{.spec.holderIdentity}}")),
   listQuery(
@@ -78,7 +78,7 @@ const consoleQueries: readonly ObjectQuery[] = [
   {
     what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
     // One call of `oc` can only get objects from several namespaces if they are listed in a file.
-    ask: ["-f", "-", "--ignore-not-found", "-o", each(data)],
+    ask: ["-f", "-", "--ignore-not-found", "-o", each(dataRows)],
     input: JSON.stringify({
       apiVersion: "v1",
       kind: "List",
@@ -96,18 +96,18 @@ const consoleQueries: readonly ObjectQuery[] = [
 ];
 
 /** A sed script that reduces a lease holder (`host_uuid`) to the host name, so that the host's pattern matches. */
-const holders = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
+const holderToHostSed = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
 
-const queriesShell = (some: readonly ObjectQuery[]): string =>
-  some
+const queriesShell = (items: readonly ObjectQuery[]): string =>
+  items
     .map(({ what, ask, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${ask}`)
     .join("\n  ");
 
-/** @param leaving must be in the same order as the names that are passed to `clusterLeftovers` */
+/** @param leaving must be in the same order as the names that are passed to `parseClusterLeftovers` */
 export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {
   const filters = leaving.map(
     ({ short }, n) =>
-      `  printf '%s\\n' "$answer" | sed ${quote(holders)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
+      `  printf '%s\\n' "$answer" | sed ${quote(holderToHostSed)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
   );
   return withFramedOutput(`${clusterShell}
 ${leasesShell}
@@ -128,7 +128,7 @@ part cluster leftovers`);
 }
 
 /** Parses the output of `clusterLeftoversScript`. Malformed lines are ignored. */
-export function clusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
+export function parseClusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);
   const named = lines.flatMap((line): ObjectMention[] => {
@@ -136,11 +136,11 @@ export function clusterLeftovers(stdout: string, leaving: readonly string[]): Cl
       /^named (\d{1,4}) ([^|]{0,100})\|([a-z0-9.-]{1,253})\|([^|]{1,253})\|([^|]{1,253})$/.exec(line) ?? [];
     const host = leaving[Number(n)];
     if (host === undefined || name === "") return [];
-    const known = /^[A-Za-z]+$/.test(kind) ? kind : "object";
+    const validKind = /^[A-Za-z]+$/.test(kind) ? kind : "object";
     return [
       {
         leaving: host,
-        kind: known,
+        kind: validKind,
         namespace: namespace === "-" ? "" : namespace,
         name: escapeControls(name),
         key: escapeControls(key),
@@ -151,10 +151,10 @@ export function clusterLeftovers(stdout: string, leaving: readonly string[]): Cl
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
   );
   // Two queries run in parallel, so the results are sorted to make their order stable.
-  const inOrder = <T>(some: readonly T[]): T[] =>
-    some.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+  const sorted = <T>(items: readonly T[]): T[] =>
+    items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {
-    named: inOrder(named.slice(0, 200)),
-    unknown: [...inOrder(unknown), ...(lines.includes("end") ? [] : ["its answer ended early"])],
+    named: sorted(named.slice(0, 200)),
+    unknown: [...sorted(unknown), ...(lines.includes("end") ? [] : ["its answer ended early"])],
   };
 }

@@ -14,10 +14,10 @@ export interface Finding {
   /** The type of the resource that removes the reference, or the manual step for the administrator. */
   readonly outcome: FindingOutcome;
   /** The program on a remaining host that can only reach the API through the leaving host. */
-  readonly asks?: Asker;
+  readonly asks?: ApiClientKind;
   /** Nothing uses the reference, so nothing has to be done about it. */
   readonly isHarmless?: true;
 }
 
 /** `oc` means this program's own calls of `oc` on a master. `controllers` includes the master's API server. */
-export type Asker = "kubelet" | "oc" | "controllers";
+export type ApiClientKind = "kubelet" | "oc" | "controllers";

@@ -9,7 +9,7 @@ import { type HostPatterns, commentPattern } from "../host/patterns.ts";
 import type { NodeFacts } from "../master/facts.ts";
 import { masterPaths } from "../paths.ts";
 import type { ClusterLeftovers } from "./cluster.ts";
-import { type KubeconfigFacts, kubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
+import { type KubeconfigFacts, parseKubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
 import { knownGlobs, kubeconfigGlobs } from "./places.ts";
 
 /** The remaining references to leaving hosts. */
@@ -43,16 +43,16 @@ export interface ApiName {
   readonly addresses: readonly string[];
 }
 
-const most = 200;
+const maxFindings = 200;
 /** After this time, the search stops and reports that it is incomplete. */
 const searchSeconds = 15;
 
 /**
- * @param leaving the patterns to search for, in the same order as the names that are passed to `hostLeftovers`
+ * @param leaving the patterns to search for, in the same order as the names that are passed to `parseHostLeftovers`
  * @param root a prefix for every path, for tests
  */
 export function hostLeftoversScript(leaving: readonly HostPatterns[], root = ""): string {
-  const looks = leaving.map(
+  const searches = leaving.map(
     ({ whole, short }, n) =>
       `if [ "$f" = "$root/etc/hosts" ]; then names ${n} "$f" ${quote(short)}; else names ${n} "$f" ${quote(whole)}; fi`,
   );
@@ -61,7 +61,7 @@ begun=$(date +%s) found=0 large= likely=
 late() { [ $(($(date +%s) - begun)) -ge ${searchSeconds} ]; }
 names() {
   lines= count=-1
-  for n in $({ timeout 5 grep -aniE -m ${most} -e "$3" -- "$2" 2>/dev/null; echo "=$?"; } | sed -E ${quote(`/^[0-9]+:${commentPattern.slice(1)}/d; s/:.*//`)}); do
+  for n in $({ timeout 5 grep -aniE -m ${maxFindings} -e "$3" -- "$2" 2>/dev/null; echo "=$?"; } | sed -E ${quote(`/^[0-9]+:${commentPattern.slice(1)}/d; s/:.*//`)}); do
     lines=$lines$n, count=$((count + 1))
   done
   case $lines in *=0,|*=1,) ;; *) printf 'unread could-not-be-read %s\\n' "\${2#"$root"}"; return ;; esac
@@ -91,9 +91,9 @@ $f
   [ $? -le 1 ] || likely=$(printf '%s\\n' "$@")
   while IFS= read -r f; do
     [ -n "$f" ] || continue
-    if [ $found -ge ${most} ]; then echo "cut found"; break; fi
+    if [ $found -ge ${maxFindings} ]; then echo "cut found"; break; fi
     if late; then echo "cut late"; break; fi
-    ${looks.join("\n    ")}
+    ${searches.join("\n    ")}
   done <<END
 $likely
 END
@@ -109,7 +109,7 @@ part api api_names
 part kubeconfigs leading`);
 }
 
-function apiNames(stdout: string): ApiName[] {
+function parseApiNames(stdout: string): ApiName[] {
   const text = Buffer.from(parseFramedOutput(stdout).get("api")?.bytes ?? []).toString("latin1");
   return text.split("\n", 5).flatMap((line) => {
     const [, name = "", addresses = ""] = /^api ([\w.-]{1,253})((?: [\da-f.:]{2,45}){1,20})$/i.exec(line) ?? [];
@@ -124,31 +124,32 @@ const unreadReasons: Readonly<Record<string, string>> = {
 };
 
 /** Parses the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
-export function hostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
+export function parseHostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
   const text = Buffer.from(parseFramedOutput(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
   const lines = text.split("\n").slice(0, 2000);
   const named = new Map<string, FileMention>();
   const unread = new Set<string>();
   let cut = lines.includes("end") ? "" : "its answer ended early";
-  let left = most;
+  let remaining = maxFindings;
   for (const line of lines) {
     const [, n = "", numbers = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];
     const name = leaving[Number(n)];
     if (path !== "" && name !== undefined) {
-      const some = [...new Set(numbers.split(",").filter(Boolean).map(Number))].slice(0, left);
+      const lineNumbers = [...new Set(numbers.split(",").filter(Boolean).map(Number))].slice(0, remaining);
       if (named.has(`${n} ${path}`)) continue;
-      left -= some.length;
-      if (some.length > 0) named.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: some });
-      if (left <= 0) cut = `more than ${most} places`;
+      remaining -= lineNumbers.length;
+      if (lineNumbers.length > 0)
+        named.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: lineNumbers });
+      if (remaining <= 0) cut = `more than ${maxFindings} places`;
     }
-    const [, why = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
-    if (why in unreadReasons)
-      unread.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[why] ?? ""}`);
-    if (line === "cut found") cut = `more than ${most} places`;
+    const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
+    if (reason in unreadReasons)
+      unread.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
+    if (line === "cut found") cut = `more than ${maxFindings} places`;
     if (line === "cut late") cut = `${searchSeconds} s were over`;
   }
-  const api = apiNames(stdout);
-  const kubeconfigs = kubeconfigFacts(
+  const api = parseApiNames(stdout);
+  const kubeconfigs = parseKubeconfigFacts(
     Buffer.from(parseFramedOutput(stdout).get("kubeconfigs")?.bytes ?? []).toString("latin1"),
   );
   return {

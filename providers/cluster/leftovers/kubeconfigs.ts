@@ -14,7 +14,7 @@ export interface KubeconfigFacts {
   readonly lines: readonly number[];
 }
 
-const most = 30;
+const maxKubeconfigs = 30;
 
 /**
  * Defines `kubeconfigs FILE…`, which prints each path (without $root) and the file. It blanks all values except those
@@ -32,19 +32,19 @@ function shown(line,  out, before, key, name, value) {
     out = out before key value }
   sub(/#.*/, "", line)
   return line ~ /^[][{}, \r]*$/ ? out line : "" }
-FNR == 1 { if (++files > ${most}) exit; print "file " substr(FILENAME, length(ENVIRON["root"]) + 1) }
+FNR == 1 { if (++files > ${maxKubeconfigs}) exit; print "file " substr(FILENAME, length(ENVIRON["root"]) + 1) }
 FNR <= 2000 { print shown($0) }' "$@"; }`;
 
-const shown = z.string().regex(/^[\x21-\x7e]{1,300}$/);
+const printableString = z.string().regex(/^[\x21-\x7e]{1,300}$/);
 const kubeconfigSchema = z.object({
   "current-context": z.string().min(1),
   contexts: z.array(z.object({ name: z.string(), context: z.object({ cluster: z.string() }) })),
-  clusters: z.array(z.object({ name: shown, cluster: z.object({ server: shown.optional() }) })),
+  clusters: z.array(z.object({ name: printableString, cluster: z.object({ server: printableString.optional() }) })),
 });
 
 /** Parses the output of `kubeconfigs`. A file that cannot be parsed is skipped. */
-export function kubeconfigFacts(text: string): KubeconfigFacts[] {
-  const files = `\n${text}`.split("\nfile /").slice(1, most + 1);
+export function parseKubeconfigFacts(text: string): KubeconfigFacts[] {
+  const files = `\n${text}`.split("\nfile /").slice(1, maxKubeconfigs + 1);
   return files.flatMap((file): KubeconfigFacts[] => {
     const end = file.indexOf("\n");
     const lines = file
@@ -53,22 +53,22 @@ export function kubeconfigFacts(text: string): KubeconfigFacts[] {
       .split("\n");
     const current = end < 0 ? undefined : currentServer(lines.join("\n"));
     if (current === undefined) return [];
-    const leads = (line: string) =>
+    const hasCurrentServer = (line: string) =>
       [...line.matchAll(/\bserver["']?: *["']?([^"',{} ]+)/g)].some(([, server]) => server === current.server);
     return [
       {
         path: escapeControls(`/${file.slice(0, end)}`),
         ...current,
-        lines: lines.flatMap((line, n) => (leads(line) ? [n + 1] : [])),
+        lines: lines.flatMap((line, n) => (hasCurrentServer(line) ? [n + 1] : [])),
       },
     ];
   });
 }
 
 function currentServer(yaml: string): { cluster: string; server: string } | undefined {
-  const read = kubeconfigSchema.safeParse(parseYaml(yaml));
-  if (!read.success) return undefined;
-  const { "current-context": current, contexts, clusters } = read.data;
+  const parsed = kubeconfigSchema.safeParse(parseYaml(yaml));
+  if (!parsed.success) return undefined;
+  const { "current-context": current, contexts, clusters } = parsed.data;
   const cluster = contexts.find(({ name }) => name === current)?.context.cluster;
   const server = clusters.find(({ name }) => name === cluster)?.cluster.server;
   return cluster === undefined || server === undefined || !URL.canParse(server) ? undefined : { cluster, server };

@@ -3,7 +3,7 @@ import { sh } from "../../formats/text/quote.ts";
 import type { ObjectMention } from "./cluster.ts";
 
 /** Returns the `oc` arguments that identify the object. */
-export const objectWords = ({ kind, namespace, name }: ObjectMention): string[] => [
+export const objectArgs = ({ kind, namespace, name }: ObjectMention): string[] => [
   kind.toLowerCase(),
   name,
   ...(namespace === "" ? [] : ["-n", namespace]),
@@ -20,10 +20,10 @@ const isIn =
   (mention: ObjectMention): boolean =>
     mention.namespace === namespace && (name === undefined || mention.name === name);
 
-const forBrowsers =
+const publicUrlAdvice =
   "the URL by which browsers reach the masters that stay, the same as masterPublicURL in their master-config.yaml";
-const consoleOf = (namespace: string): string =>
-  `put there ${forBrowsers}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
+const consoleAdvice = (namespace: string): string =>
+  `put there ${publicUrlAdvice}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
 
 /** The first match is used. */
 const knownObjects: readonly KnownObject[] = [
@@ -38,7 +38,7 @@ const knownObjects: readonly KnownObject[] = [
   },
   ...["openshift-web-console", "openshift-console"].map((namespace) => ({
     is: isIn(namespace),
-    advice: () => consoleOf(namespace),
+    advice: () => consoleAdvice(namespace),
   })),
   {
     is: isIn("openshift-monitoring"),
@@ -47,7 +47,8 @@ const knownObjects: readonly KnownObject[] = [
   },
   {
     is: ({ kind }) => kind === "OAuthClient",
-    advice: () => `have in redirectURIs ${forBrowsers}, or a log-in ends at a host that is gone; no pod has to restart`,
+    advice: () =>
+      `have in redirectURIs ${publicUrlAdvice}, or a log-in ends at a host that is gone; no pod has to restart`,
   },
 ];
 
@@ -55,9 +56,9 @@ export function objectAdvice(mention: ObjectMention): string {
   const { kind, namespace, name, key } = mention;
   if (kind === "DeploymentConfig") {
     const set = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
-    return `\`${set}\`, where <URL> is ${forBrowsers}; its pods are replaced by themselves`;
+    return `\`${set}\`, where <URL> is ${publicUrlAdvice}; its pods are replaced by themselves`;
   }
-  const edit = `\`${sh`oc edit ${objectWords(mention)}`}\``;
+  const edit = `\`${sh`oc edit ${objectArgs(mention)}`}\``;
   const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);
   return advice === undefined
     ? `it follows by itself where the Service of that name has a selector; otherwise take the address out: ${edit}`

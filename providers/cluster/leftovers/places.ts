@@ -1,5 +1,5 @@
 /** The files that may refer to a master, each with advice for a reference that no resource removes. */
-import { globExpression, sh } from "../../formats/text/quote.ts";
+import { globToRegExp, sh } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
 /** A URL of the API that does not depend on the leaving hosts. */
@@ -20,7 +20,7 @@ export interface AdviceFacts {
   readonly kubeconfig?: { readonly cluster: string; readonly isCurrent: boolean };
 }
 
-interface KnownPlace {
+interface KnownFile {
   /** Absolute paths, in which `*` matches anything but a slash. */
   readonly globs: readonly string[];
   /** Returns an instruction for the administrator. The caller adds the file's location. */
@@ -30,16 +30,16 @@ interface KnownPlace {
 const oneByOne = "one master at a time, each ready before the next";
 
 /** Uses KUBECONFIG, since 3.11's `oc config` has a different flag for the file. `reload` says how to apply the edit. */
-function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, then: string): string {
+function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, reload: string): string {
   if (kubeconfig?.isCurrent === false)
     return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
   const set = (cluster: string) => sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`;
-  if (kubeconfig !== undefined) return `run \`${set(kubeconfig.cluster)}\` there${api.gap}${then}`;
-  return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${set("<its name>")}\` there${api.gap}${then}`;
+  if (kubeconfig !== undefined) return `run \`${set(kubeconfig.cluster)}\` there${api.gap}${reload}`;
+  return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${set("<its name>")}\` there${api.gap}${reload}`;
 }
 
 /** The first entry that matches a path is used. */
-const knownPlaces: readonly KnownPlace[] = [
+const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>
@@ -151,13 +151,13 @@ const knownPlaces: readonly KnownPlace[] = [
   },
 ];
 
-export const knownGlobs: readonly string[] = [...new Set(knownPlaces.flatMap((place) => place.globs))];
+export const knownGlobs: readonly string[] = [...new Set(knownFiles.flatMap((file) => file.globs))];
 
 /** Returns the advice for a line in this file that no resource removes. */
 export const adviceFor = (facts: AdviceFacts): string =>
-  knownPlaces.find((place) => place.globs.some((glob) => globExpression(glob).test(facts.path)))?.advice(facts) ??
+  knownFiles.find((file) => file.globs.some((glob) => globToRegExp(glob).test(facts.path)))?.advice(facts) ??
   "change that line by hand";
 
 export const kubeconfigGlobs: readonly string[] = knownGlobs.filter((glob) => /kube(?:config$|\/)/.test(glob));
 
-export const isKubeconfig = (path: string): boolean => kubeconfigGlobs.some((glob) => globExpression(glob).test(path));
+export const isKubeconfig = (path: string): boolean => kubeconfigGlobs.some((glob) => globToRegExp(glob).test(path));

@@ -1,8 +1,8 @@
 /** Shell functions that inspect a CA. The master probe and the CA transfer both use them. */
 
 /** The limits for `ca` and `generated_certs` together. openshift-ansible creates only a few dozen files. */
-export const largestTree = 64 * 1024 * 1024;
-const mostFiles = 5000;
+export const maxCaBytes = 64 * 1024 * 1024;
+const maxCaFiles = 5000;
 
 /**
  * `sum FILE` prints a file's SHA-256. `tree FOLDER` prints one digest of its `ca` and `generated_certs`: the SHA-256 of
@@ -15,7 +15,7 @@ tree() { ( cd "$1" || exit 1; set --
   for d in ca generated_certs; do if [ -L "$d" ]; then echo links; exit; fi; if [ -d "$d" ]; then set -- "$@" "$d"; fi; done
   [ $# -gt 0 ] || exit 1
   if [ -n "$(find "$@" ! -type f ! -type d -print | head -c 1)" ]; then echo links; exit; fi
-  if [ "$(find "$@" -type f -printf x | head -c ${mostFiles + 1} | wc -c)" -gt ${mostFiles} ] || [ "$(du -skc -- "$@" | tail -n 1 | cut -f 1)" -gt ${largestTree / 1024} ]; then echo large; exit; fi
+  if [ "$(find "$@" -type f -printf x | head -c ${maxCaFiles + 1} | wc -c)" -gt ${maxCaFiles} ] || [ "$(du -skc -- "$@" | tail -n 1 | cut -f 1)" -gt ${maxCaBytes / 1024} ]; then echo large; exit; fi
   if [ -z "$(find "$@" -name '*[\\
 ]*' -print | head -c 1)" ]; then find "$@" -type f -print0 | sort -z | xargs -0 -r sha256sum | sha256sum | cut -c 1-64; exit; fi
   find "$@" -type f -print0 | sort -z | xargs -0 -r sh -c 'for f; do h=$(sha256sum <"$f") || exit 255; printf "%s  %s\n" "${"$"}{h%% *}" "$f"; done' sh | sha256sum | cut -c 1-64 ) }`;
@@ -25,7 +25,7 @@ tree() { ( cd "$1" || exit 1; set --
  * first certificate, whether the key exists, and the digest of the files to transfer. Missing values are `-`.
  * `trust` prints the hashes of the CA files that the cluster trusts, and of each certificate in them.
  */
-export const authorityShell = String.raw`${digestShell}
+export const caFactsShell = String.raw`${digestShell}
 pem() { h=$(awk -v n="$2" '/-----BEGIN CERTIFICATE-----/ { k++ } k == n { sub(/\r$/, ""); print } k == n && /-----END CERTIFICATE-----/ { exit }' "$1" | sha256sum); p=${"$"}{h%% *}; }
 place() { [ -f "$1" ] || return 0
   s=$(head -c 200 "$1" | tr -d '[:space:]'); c=- p=- k=-

@@ -12,7 +12,7 @@ import { masterPaths } from "../paths.ts";
 import { digestShell } from "./ca-shell.ts";
 
 /** Archives the paths that exist. Hard links are stored as files, because openshift-ansible hard-links ca.crt. */
-export function packAuthority(folder: string, names: readonly string[]): string {
+export function packCaShell(folder: string, names: readonly string[]): string {
   return [
     sh`set -u; cd ${folder} || exit 1
 set --
@@ -26,12 +26,12 @@ done
 }
 
 /** Describes the tar archive that arrives on stdin. Only `members` are extracted. */
-export interface DeliveredArchive {
+export interface IncomingCaArchive {
   readonly members: readonly string[];
   /** The folder in the archive that contains the CA, without leading or trailing slashes. "." is the top level. */
   readonly root: string;
   readonly gzip: boolean;
-  /** The digest that was read on the source (see `AuthorityFacts`). The extracted files must match it. */
+  /** The digest that was read on the source (see `CaFacts`). The extracted files must match it. */
   readonly digest: string;
   /** The run id, which is used in the name of the old copy: `ca.before-<run>`. */
   readonly run: string;
@@ -42,15 +42,15 @@ export interface DeliveredArchive {
  * an interruption the next run finds it missing or outdated, and repeats the transfer.
  * @param options.folder normally /etc/etcd; it contains the ca.crt that the cluster trusts
  */
-export function takeEtcdAuthority(options: DeliveredArchive & { folder: string }): string {
+export function installEtcdCaShell(options: IncomingCaArchive & { folder: string }): string {
   return [
-    prepareProof(options),
+    prepareSigningTest(options),
     digestShell,
     unpackArchive(options),
     sh`new=$scratch/unpacked/${options.root}
 [ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
-    makeRequest,
-    proveEtcdAuthority,
+    makeSigningRequest,
+    testEtcdCa,
     sh`flush_unpacked
 keep generated_certs
 [ ! -d "$new/generated_certs" ] || mv -T -- "$new/generated_certs" "$folder/generated_certs" || die "generated_certs cannot be put into $folder"
@@ -63,15 +63,15 @@ printf 'digest %s\n' "$(tree "$folder")"`,
 }
 
 /** Installs ca.serial.txt in a folder that has the CA's ca.crt and ca.key, and prints its sha256. */
-export function takeSerial(options: DeliveredArchive & { folder: string }): string {
+export function installSerialShell(options: IncomingCaArchive & { folder: string }): string {
   return [
-    prepareProof(options),
+    prepareSigningTest(options),
     digestShell,
     unpackArchive(options),
     sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
 [ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
-    makeRequest,
-    proveOpenShiftSerial,
+    makeSigningRequest,
+    testOpenShiftSerial,
     sh`flush_unpacked
 keep ca.serial.txt
 mv -T -- "$new" "$folder/ca.serial.txt" || die "ca.serial.txt cannot be put into $folder"
@@ -81,9 +81,11 @@ printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
 }
 
 /** Installs a folder inside `folder`, unless it already exists there. */
-export function takeFolder(options: Omit<DeliveredArchive, "digest"> & { folder: string; name: string }): string {
+export function installFolderShell(
+  options: Omit<IncomingCaArchive, "digest"> & { folder: string; name: string },
+): string {
   return [
-    prepareScratch(options),
+    prepareTempFolder(options),
     sh`new=$scratch/unpacked/${options.root}/${options.name}; place=$folder/${options.name}
 die() { printf '%s; copy it to %s on this host by hand, and run this again\n' "$*" "$place" >&2; exit 1; }`,
     unpackArchive(options),
@@ -95,16 +97,16 @@ flush "$folder"`,
 }
 
 /** Prepares for the test signature, which needs openssl and the trusted ca.crt. */
-const prepareProof = (options: Omit<DeliveredArchive, "digest"> & { folder: string }): string =>
+const prepareSigningTest = (options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string =>
   [
-    prepareScratch(options),
+    prepareTempFolder(options),
     String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not there"
 [ -s "$folder/ca.crt" ] || die "$folder/ca.crt, which the cluster trusts, is not there"
 mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
   ].join("\n");
 
 /** Creates a temporary folder inside the target, so that moves are atomic. First removes those left by killed runs. */
-function prepareScratch(options: Omit<DeliveredArchive, "digest"> & { folder: string }): string {
+function prepareTempFolder(options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string {
   return [
     sh`set -u; umask 077
 folder=${options.folder}; run=${options.run}; scratch=$folder/.openshift-masters-authority.${options.run}`,
@@ -125,7 +127,7 @@ keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
 }
 
 /** Rejects symbolic links, which could point outside the folder. Hard links are safe, as tar resolves them inside it. */
-const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
+const unpackArchive = (options: Omit<IncomingCaArchive, "digest">): string =>
   [
     sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
 ( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${options.gzip ? "-xzf" : "-xf"} - ${options.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "the archive cannot be unpacked"; }`,
@@ -134,7 +136,7 @@ const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
   ].join("\n");
 
 /** Creates a temporary key and request. It uses its own configuration, as openssl's default may be missing or prompt. */
-const makeRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
+const makeSigningRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
 HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
 name=openshift-masters-proof-$run
 said() { tail -n 4 said | cut -c 1-300 >&2; die "$*"; }
@@ -147,7 +149,7 @@ prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/n
  * Signs as openshift-ansible does, with `openssl ca` and the CA's openssl.cnf, but on copies of the index and serial.
  * The CA's section is appended a second time, which overrides all the paths in the original file.
  */
-const proveEtcdAuthority = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
+const testEtcdCa = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
 if [ -f "$new/ca/openssl.cnf" ]; then
   section=$(sed -n 's/^[[:space:]]*\[[[:space:]]*\(etcd_ca\)[[:space:]]*\].*/\1/p' "$new/ca/openssl.cnf" | head -n 1)
   [ -n "$section" ] || section=$(sed -n 's/^[[:space:]]*default_ca[[:space:]]*=[[:space:]]*\([A-Za-z0-9_.-]*\).*/\1/p' "$new/ca/openssl.cnf" | tail -n 1)
@@ -164,13 +166,13 @@ fi
 prove`;
 
 /** Every master already has the CA's certificate and key, so only the serial was transferred. */
-const proveOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
+const testOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
 serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
 prove`;
 
-export const handOverCommands = (authority: CaName, source: string): string[] =>
-  authority === "etcd"
+export const caTransferCommands = (ca: CaName, source: string): string[] =>
+  ca === "etcd"
     ? [
         `${source} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
         "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on a copy of index and serial",

@@ -1,6 +1,6 @@
 /** Reads the certificates of a PEM file on a host. Any private key in the file stays on the host. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { certificatesOfFile, expiryOf } from "./certificates.ts";
+import { parsePemCertificates, expiryOf } from "./certificates.ts";
 
 export interface CertificateSummary {
   /** SHA-256. */
@@ -18,18 +18,18 @@ export const kubeletCertificatePaths = {
 } as const;
 
 /** For comparison, a bundle of all public CAs has about 150 certificates. */
-const mostPerBundle = 500;
+const maxPerBundle = 500;
 
 /** `only_certificates` filters stdin. It stops at any other PEM block, even if a certificate has no END line. */
-export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${mostPerBundle} }
+export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${maxPerBundle} }
   on { print substr($0, 1, 16384) } /-----END / { on = 0 }'; }`;
 
 const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
 
 /** Skips certificates that cannot be parsed. */
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
-  certificatesOfFile(pem)
-    .slice(0, mostPerBundle)
+  parsePemCertificates(pem)
+    .slice(0, maxPerBundle)
     .flatMap((certificate) => {
       const { fingerprint256: fingerprint, subject, issuer } = certificate;
       const expires = expiryOf(certificate);

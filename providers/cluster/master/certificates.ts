@@ -30,7 +30,7 @@ const masterCertificatePaths = [
 
 export const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
 
-const mostPerFile = 20;
+const maxPerFile = 20;
 
 /**
  * `certificates` prints each file's path and first certificate, or up to `maxPerFile` certificates for a CA bundle.
@@ -39,11 +39,11 @@ const mostPerFile = 20;
 export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do [ ! -f "$f" ] || set -- "$@" "$f"; done
   [ $# != 0 ] || return 0
   printf '%s\\n' "$@"
-  awk 'FNR == 1 { print FILENAME; k = 0; most = FILENAME ~ /\\/ca\\.crt$/ ? ${mostPerFile} : 1 }
+  awk 'FNR == 1 { print FILENAME; k = 0; most = FILENAME ~ /\\/ca\\.crt$/ ? ${maxPerFile} : 1 }
     /-----BEGIN CERTIFICATE-----/ { k++; on = k <= most } on { print substr($0, 1, 200) } /-----END CERTIFICATE-----/ { on = 0 }' "$@"; }`;
 
 /** Parses the output of the shell function `certificates`. Other lines are ignored. */
-export function certificateFacts(text: string): CertificateFacts[] {
+export function parseCertificateFacts(text: string): CertificateFacts[] {
   const byPath = new Map<string, string[]>();
   let current: string[] | undefined;
   for (const line of text.split(/\r?\n/)) {
@@ -51,39 +51,39 @@ export function certificateFacts(text: string): CertificateFacts[] {
     else current?.push(line);
   }
   return [...byPath].map(([path, lines]) => {
-    const certificates = certificatesOfFile(lines.join("\n"));
+    const certificates = parsePemCertificates(lines.join("\n"));
     const ends = certificates.flatMap((certificate) => expiryOf(certificate) ?? []);
     const names = path === apiCertificatePath ? certificates.slice(0, 1).flatMap(subjectNames) : [];
     return { path, ends: ends.length === 0 ? undefined : Math.max(...ends), ...(names.length > 0 && { names }) };
   });
 }
 
-/** Like `certificateFacts`, but for files whose full content is available. */
+/** Like `parseCertificateFacts`, but for files whose full content is available. */
 export function certificateFactsOf(files: readonly Pick<FileFacts, "path" | "text">[]): CertificateFacts[] {
   const printed = files.map(({ path, text }) => [
     path,
-    ...certificatesIn(text).slice(0, path.endsWith("/ca.crt") ? mostPerFile : 1),
+    ...splitPemBlocks(text).slice(0, path.endsWith("/ca.crt") ? maxPerFile : 1),
   ]);
-  return certificateFacts(printed.flat().join("\n"));
+  return parseCertificateFacts(printed.flat().join("\n"));
 }
 
 /** Returns the SHA-256 of a file and of each certificate in it, as the shell function `trust` prints them. */
 export function trustedHashes(file: FileFacts | undefined): string[] {
   if (file === undefined) return [];
-  const each = certificatesIn(file.text).map((pem) => sha256Hex(`${pem.replaceAll("\r\n", "\n")}\n`));
-  return [...new Set([file.sha256, ...each])];
+  const hashes = splitPemBlocks(file.text).map((pem) => sha256Hex(`${pem.replaceAll("\r\n", "\n")}\n`));
+  return [...new Set([file.sha256, ...hashes])];
 }
 
-const certificatesIn = (text: string): string[] =>
+const splitPemBlocks = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
 /** Skips certificates that cannot be parsed. */
-export const certificatesOfFile = (text: string): X509Certificate[] =>
-  certificatesIn(text).flatMap((pem) => readCertificate(pem) ?? []);
+export const parsePemCertificates = (text: string): X509Certificate[] =>
+  splitPemBlocks(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
 
 const parseCertificate = memoizeRecent(64, (pem) => new X509Certificate(pem));
 
-function readCertificate(pem: string): X509Certificate | undefined {
+function tryParseCertificate(pem: string): X509Certificate | undefined {
   try {
     return parseCertificate(pem);
   } catch {
@@ -93,8 +93,8 @@ function readCertificate(pem: string): X509Certificate | undefined {
 
 /** Seconds since the epoch. */
 export function expiryOf({ validTo }: X509Certificate): number | undefined {
-  const at = Date.parse(validTo);
-  return Number.isNaN(at) ? undefined : at / 1000;
+  const time = Date.parse(validTo);
+  return Number.isNaN(time) ? undefined : time / 1000;
 }
 
 /** Returns the valid DNS and IP subject alternative names. The clients of 3.11 check only these names. */

@@ -17,15 +17,15 @@ export interface ConfiguredFiles {
 }
 
 /** Limits the work on a host, however many files the configuration lists. */
-const mostFilesPerSetting = 100;
+const maxFilesPerSetting = 100;
 
 /** Returns the values at a path of keys. Any list along the path is searched item by item. */
 function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
   if (Array.isArray(value)) return value.flatMap((item) => valuesAt(item, keys));
   const [key, ...rest] = keys;
   if (key === undefined) return [value];
-  const isThere = typeof value === "object" && value !== null && Object.hasOwn(value, key);
-  return isThere ? valuesAt((value as Record<string, unknown>)[key], rest) : [];
+  const hasKey = typeof value === "object" && value !== null && Object.hasOwn(value, key);
+  return hasKey ? valuesAt((value as Record<string, unknown>)[key], rest) : [];
 }
 
 const providerKeys = (keys: string): string[] =>
@@ -39,15 +39,15 @@ const apiArguments = "kubernetesMasterConfig.apiServerArguments";
 /** If a setting is missing for a file that every master has, openshift-ansible's default file name is used. */
 export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
   const settings = parseMasterSettings(masterConfig);
-  const paths = (keys: string | readonly string[], ...usual: readonly string[]): string[] => {
+  const paths = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
     const names = [keys]
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
       .filter((name): name is string => typeof name === "string" && /^[^\0\n\p{Surrogate}]{1,1024}$/u.test(name));
-    const all = (names.length > 0 ? names : usual).map((name) =>
+    const all = (names.length > 0 ? names : defaults).map((name) =>
       name.startsWith("/") ? name : `${configFolder}/${name}`,
     );
-    return [...new Set(all)].slice(0, mostFilesPerSetting);
+    return [...new Set(all)].slice(0, maxFilesPerSetting);
   };
   const signer = "controllerConfig.serviceServingCert.signer";
   const items: Record<FileItemName, Partial<ItemFiles>> = {

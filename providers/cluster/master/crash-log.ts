@@ -4,39 +4,39 @@ import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
 import { nodeServiceUnits } from "../paths.ts";
 
 /** Only the end of the log is searched, because a container that cannot start logs the reason last. */
-const linesOfLog = 20;
+const logTailLines = 20;
 
 /** Prints the end of the newest API container's log, using `master-logs`, docker, or the kubelet's log file. */
-export const lastWordsScript = `{
-if [ -x /usr/local/bin/master-logs ]; then timeout 15 /usr/local/bin/master-logs api api --tail ${linesOfLog}
-elif id=$(timeout 10 docker ps -a -l -q --filter label=io.kubernetes.container.name=api 2>/dev/null) && [ -n "$id" ]; then timeout 10 docker logs --tail ${linesOfLog} "$id"
+export const apiLogTailScript = `{
+if [ -x /usr/local/bin/master-logs ]; then timeout 15 /usr/local/bin/master-logs api api --tail ${logTailLines}
+elif id=$(timeout 10 docker ps -a -l -q --filter label=io.kubernetes.container.name=api 2>/dev/null) && [ -n "$id" ]; then timeout 10 docker logs --tail ${logTailLines} "$id"
 else
   log=$(find /var/log/containers -name 'master-api-*_kube-system_api-*.log' -printf '%T@ %p\\n' | sort -n | tail -n 1)
-  [ -z "$log" ] || tail -n ${linesOfLog} "\${log#* }" | sed 's/^[^ ]* std[a-z]* [FP] //'
+  [ -z "$log" ] || tail -n ${logTailLines} "\${log#* }" | sed 's/^[^ ]* std[a-z]* [FP] //'
 fi
 } 2>&1 | tail -c 65536`;
 
 const fatalPattern = /^F\d{4} |\bpanic: /;
 /** Error patterns, the most reliable first. klog starts fatal and error lines with F or E and the date. */
-const errorSigns = [fatalPattern, /\b(?:fatal|invalid|error|failed|cannot|could not)\b/i, /^E\d{4} /];
+const errorPatterns = [fatalPattern, /\b(?:fatal|invalid|error|failed|cannot|could not)\b/i, /^E\d{4} /];
 
 /** Returns the log's last error with its continuation line, or the last line if there is no error. */
-export function lastWordsIn(log: string): string {
-  const all = lastLines(log, linesOfLog).filter((line) => line.trim() !== "");
-  const errorAt = errorSigns.map((sign) => all.findLastIndex((line) => sign.test(line))).find((at) => at >= 0);
+export function lastErrorIn(log: string): string {
+  const all = lastLines(log, logTailLines).filter((line) => line.trim() !== "");
+  const errorAt = errorPatterns.map((pattern) => all.findLastIndex((line) => pattern.test(line))).find((at) => at >= 0);
   const at = errorAt ?? all.length - 1;
-  const more = all[at + 1];
-  const lines = [all[at] ?? "", ...(more !== undefined && /^\s/.test(more) ? [more] : [])];
+  const nextLine = all[at + 1];
+  const lines = [all[at] ?? "", ...(nextLine !== undefined && /^\s/.test(nextLine) ? [nextLine] : [])];
   return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 
 /** Reports the first message, and after that only errors that differ in more than timestamps and process ids. */
-export const isNews = (words: string, previous: string): boolean =>
-  words !== "" &&
+export const isNewLogMessage = (message: string, previous: string): boolean =>
+  message !== "" &&
   (previous === "" ||
-    (errorSigns.some((sign) => sign.test(words)) && withoutNumbers(words) !== withoutNumbers(previous)));
+    (errorPatterns.some((pattern) => pattern.test(message)) && withoutNumbers(message) !== withoutNumbers(previous)));
 
-const withoutNumbers = (words: string): string => words.replace(/\d+/g, "");
+const withoutNumbers = (message: string): string => message.replace(/\d+/g, "");
 
 export interface RestartRequest {
   readonly method: "new pod" | "master-restart";

@@ -1,11 +1,11 @@
 /** Parses the output of `masterProbe` and `nodeProbe`. Only the format is checked here; Preflight checks the values. */
-import { usualApiPort } from "../../formats/addresses.ts";
+import { defaultApiPort } from "../../formats/addresses.ts";
 import { filterKeys, sumOf } from "../../formats/collections.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
 import {
   type EndpointStatus,
   type ListedMember,
-  jsonListIn,
+  findJsonList,
   parseAlarms,
   parseEndpointStatus,
   parseHealth,
@@ -24,10 +24,10 @@ import {
   summarizePart,
   partLines,
   partText,
-  partWord,
-  readIdentity,
-  readService,
-  readinessOf,
+  partTrimmed,
+  parseIdentity,
+  parseServiceFacts,
+  parseReadiness,
 } from "../host/facts.ts";
 import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 import {
@@ -39,7 +39,7 @@ import {
   signerFolders,
   staticPodManifests,
 } from "../paths.ts";
-import { type CertificateFacts, certificateFacts } from "./certificates.ts";
+import { type CertificateFacts, parseCertificateFacts } from "./certificates.ts";
 import { restartRequestedAt } from "./restart-annotation.ts";
 
 /** A process that listens on a port. `since` is its start time in seconds since the epoch, or 0 if unknown. */
@@ -63,7 +63,7 @@ export interface EtcdFacts {
 }
 
 /** One copy of a CA on a host. */
-export interface AuthorityFacts {
+export interface CaFacts {
   /** The path of the serial file: `ca.serial.txt`, or `etcd/ca/serial` under /etc or /etc/origin/master/etc. */
   readonly path: string;
   /** Hexadecimal, unless the file is damaged. Escaped for display. */
@@ -109,7 +109,7 @@ export interface MasterFacts {
   readonly freeForBackup: number | undefined;
   readonly backupNeed: number;
   /** The CAs on this host. */
-  readonly authority: readonly AuthorityFacts[];
+  readonly authority: readonly CaFacts[];
   /** The folders of other CAs on this host, such as the CA for logging. */
   readonly signers: readonly string[];
   /** The SHA-256 of each trusted ca.crt, and of each certificate in it. Empty if the file is missing. */
@@ -159,28 +159,28 @@ export const etcdConfReader = (facts: MasterFacts): ConfReader =>
   facts.etcdService !== undefined && !hasEtcdManifest(facts) ? "systemd" : "shell";
 
 /** Parses the output of `masterProbe`. If a part is missing or malformed, its facts are empty. */
-export function masterFacts(stdout: string): MasterFacts {
+export function parseMasterFacts(stdout: string): MasterFacts {
   const parts = parseFramedOutput(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
   const [free = "", ...used] = partLines(parts.get("free"));
   // The column is located by the percentage after it, because a mount point's name may contain spaces.
   const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(free) ?? [];
-  const wanted = {
+  const configFiles = {
     etcdConf: file("etcd.conf", masterPaths.etcdConf),
     masterConfig: file("master-config", masterPaths.masterConfig),
     masterEnv: file("master.env", masterPaths.masterEnv),
     flanneld: file("flanneld", masterPaths.flanneld),
     manifest: file("manifest", `${masterPaths.pods}/etcd.yaml`),
   };
-  const { etcd, seen } = readEtcd(parts);
-  const etcdService = readService(parts, etcdUnit);
+  const { etcd, seen } = parseEtcdFacts(parts);
+  const etcdService = parseServiceFacts(parts, etcdUnit);
   const finished = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
   const configAtStart = file("config-at-start", masterPaths.masterConfig);
   const apiEtcdUrls = configAtStart && undefinedIfRefused(() => clientUrls(configAtStart.text));
   const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
   return {
-    identity: readIdentity(parts),
-    files: filterKeys(wanted, (_key, facts) => facts !== undefined),
+    identity: parseIdentity(parts),
+    files: filterKeys(configFiles, (_key, facts) => facts !== undefined),
     unreadable: ["etcd.conf", "master-config", "master.env", "flanneld", "manifest"].flatMap((name) => {
       const state = parts.get(name)?.state;
       if (state === "large") return [`${name} is larger than 4 MiB`];
@@ -191,30 +191,32 @@ export function masterFacts(stdout: string): MasterFacts {
       .filter((manifest) => manifest !== ""),
     pods: partLines(parts.get("pods")),
     disabledPods: partLines(parts.get("disabled")),
-    etcdData: partWord(parts.get("etcd-data")) === "there",
+    etcdData: partTrimmed(parts.get("etcd-data")) === "there",
     ...(finished.length > 0 && { finished }),
-    configChanged: Number(partWord(parts.get("config-mtime"))) || 0,
+    configChanged: Number(partTrimmed(parts.get("config-mtime"))) || 0,
     ...(apiEtcdUrls && { apiEtcdUrls }),
     ...(restartRequested > 0 && { restartRequested }),
     listeners: partLines(parts.get("started")).map((line) => ({
       port: Number(line.split(" ")[0]),
       since: Number(line.split(" ")[2]) || 0,
     })),
-    nodeService: nodeServiceUnits.map((unit) => readService(parts, unit)).find((service) => service !== undefined),
+    nodeService: nodeServiceUnits
+      .map((unit) => parseServiceFacts(parts, unit))
+      .find((service) => service !== undefined),
     ...(etcdService && { etcdService }),
-    flanneld: readService(parts, "flanneld"),
+    flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
     backupNeed: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
-    authority: partLines(parts.get("authority")).flatMap(readAuthority),
+    authority: partLines(parts.get("authority")).flatMap(parseCaLine),
     signers: signerFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
     trust: {
-      openshift: readTrust(parts.get("trust"), masterPaths.masterCa),
-      etcd: readTrust(parts.get("trust"), masterPaths.etcdCa),
+      openshift: parseTrustedHashes(parts.get("trust"), masterPaths.masterCa),
+      etcd: parseTrustedHashes(parts.get("trust"), masterPaths.etcdCa),
     },
-    openssl: partWord(parts.get("openssl")).startsWith("/"),
-    certificates: certificateFacts(partText(parts.get("certificates"))),
-    readiness: readinessOf(parts.get("ready")),
-    apiPort: Number(partWord(parts.get("api-port"))) || usualApiPort,
+    openssl: partTrimmed(parts.get("openssl")).startsWith("/"),
+    certificates: parseCertificateFacts(partText(parts.get("certificates"))),
+    readiness: parseReadiness(parts.get("ready")),
+    apiPort: Number(partTrimmed(parts.get("api-port"))) || defaultApiPort,
     etcd,
     etcdSeen: seen,
   };
@@ -223,7 +225,7 @@ export function masterFacts(stdout: string): MasterFacts {
 const sha256 = /^[0-9a-f]{64}$/;
 
 /** Parses the line `path serial sha256 sha256 key digest`, in which `-` means a missing value. */
-function readAuthority(line: string): AuthorityFacts[] {
+function parseCaLine(line: string): CaFacts[] {
   const [path = "", serial = "", file = "", first = "", key, digest = ""] = line.split(" ");
   if (!path.startsWith("/")) return [];
   return [
@@ -237,7 +239,7 @@ function readAuthority(line: string): AuthorityFacts[] {
   ];
 }
 
-const readTrust = (part: OutputPart | undefined, path: string): string[] => [
+const parseTrustedHashes = (part: OutputPart | undefined, path: string): string[] => [
   ...new Set(
     partLines(part)
       .filter((line) => line.startsWith(`${path} `))
@@ -246,8 +248,8 @@ const readTrust = (part: OutputPart | undefined, path: string): string[] => [
   ),
 ];
 
-function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
-  const via = partWord(parts.get("via"));
+function parseEtcdFacts(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
+  const via = partTrimmed(parts.get("via"));
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
     return { etcd: undefined, seen: "neither etcdctl nor master-exec nor oc is there" };
   const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
@@ -261,7 +263,7 @@ function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | u
         via,
         etcdctl: /^etcdctl version: (\d+\.\d+\.\d+)/m.exec(partText(parts.get("etcdctl")))?.[1] ?? "",
         members: parseMembers(partText(list)),
-        status: status?.state === 0 ? parseEndpointStatus(jsonListIn(partText(status)))[0] : undefined,
+        status: status?.state === 0 ? parseEndpointStatus(findJsonList(partText(status)))[0] : undefined,
         // If the alarms cannot be listed, the member is not considered healthy.
         healthy:
           health?.state === 0 &&
@@ -279,12 +281,12 @@ function readEtcd(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | u
   }
 }
 
-export function nodeFacts(stdout: string): NodeFacts {
+export function parseNodeFacts(stdout: string): NodeFacts {
   const parts = parseFramedOutput(stdout);
   return {
-    identity: readIdentity(parts),
+    identity: parseIdentity(parts),
     flanneldFile: fileFromPart(parts.get("flanneld"), masterPaths.flanneld),
-    flanneld: readService(parts, "flanneld"),
+    flanneld: parseServiceFacts(parts, "flanneld"),
   };
 }
 

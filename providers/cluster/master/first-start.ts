@@ -39,13 +39,13 @@ export interface FirstStart {
 export const notePrefix = "note: ";
 
 /** Reports a failure as a note and continues. Used for commands that the control plane can run without. */
-const orNote = (command: string, note: string): string => `${command} || ${sh`echo ${notePrefix + note}`}`;
+const noteOnFailure = (command: string, note: string): string => `${command} || ${sh`echo ${notePrefix + note}`}`;
 
-const ifRunning = (unit: string): string => sh`! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
+const restartIfRunning = (unit: string): string => sh`! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
 
 /** Skips a unit that is masked or not installed. */
 const startIfConfigured = (path: string, unit: string, verb: "start" | "restart"): string =>
-  orNote(
+  noteOnFailure(
     sh`[ ! -e ${path} ] || [ "$(systemctl show -p LoadState ${unit})" != LoadState=loaded ] || { systemctl enable ${unit} && systemctl ${verb} ${unit}; }`,
     `${unit} did not start`,
   );
@@ -56,13 +56,13 @@ const selinuxBooleans = [
 ];
 
 /** Skips SELinux booleans that are aliases (getsebool prints another name) or are not in the policy. */
-const setBooleans = orNote(
+const setSelinuxBooleans = noteOnFailure(
   sh`! selinuxenabled 2>/dev/null || { on=$(for name in ${selinuxBooleans} $([ ! -f /etc/origin/cloudprovider/azure.conf ] || echo virt_use_samba); do ! getsebool "$name" 2>/dev/null | grep -q "^$name " || echo "$name=on"; done); [ -z "$on" ] || setsebool -P $on; }`,
   `setsebool -P failed for ${selinuxBooleans.join(", ")}`,
 );
 
 const rootKubeconfig = "/root/.kube/config";
-const installKubeconfig = orNote(
+const installKubeconfig = noteOnFailure(
   sh`cmp -s ${masterPaths.adminKubeconfig} ${rootKubeconfig} || { install -d -m 700 /root/.kube && install -m 600 --backup=numbered ${masterPaths.adminKubeconfig} ${rootKubeconfig}; }`,
   `${rootKubeconfig} could not be written`,
 );
@@ -71,12 +71,12 @@ const installKubeconfig = orNote(
 export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! command -v update-ca-trust || update-ca-trust extract",
   "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",
-  setBooleans,
+  setSelinuxBooleans,
   installKubeconfig,
   startIfConfigured("/etc/tuned/openshift", "tuned.service", "restart"),
   ...["iscsid.service", "multipathd.service"].map((unit) => startIfConfigured("/etc/multipath.conf", unit, "start")),
   "! systemctl -q is-active firewalld.service || firewall-cmd --reload",
-  ...["iptables.service", "dnsmasq.service"].map(ifRunning),
+  ...["iptables.service", "dnsmasq.service"].map(restartIfRunning),
   ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
-  ...["docker.service", "crio.service"].map(ifRunning),
+  ...["docker.service", "crio.service"].map(restartIfRunning),
 ];

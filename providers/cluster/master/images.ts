@@ -64,10 +64,10 @@ ${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); d
 export function parseDigests(stdout: string, images: readonly string[]): Map<string, string> {
   const parts = parseFramedOutput(stdout);
   return new Map(
-    images.flatMap((image, at) => {
+    images.flatMap((image, index) => {
       const repository = repositoryOfImage(image);
       // docker prefixes a short name with the registry that the image came from.
-      const pinned = partLines(parts.get(String(at))).find(
+      const pinned = partLines(parts.get(String(index))).find(
         (line) =>
           isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
       );

@@ -24,14 +24,16 @@ const notBackedUp: readonly [prefix: RegExp, why: string][] = [
 /** @param manifests the content of static pod manifests; invalid YAML is ignored */
 export function mountsOf(manifests: readonly string[]): PodMounts {
   const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
-  const judged = paths.map((path) => ({ path, why: reasonAgainst(path) }));
+  const classified = paths.map((path) => ({ path, why: reasonToSkip(path) }));
   return {
-    saved: judged.filter(({ why }) => why === "").map(({ path }) => path),
-    leftOut: judged.filter(({ why }) => why !== "").map(({ path, why }) => `${escapeControls(path)} (${why})`),
+    saved: classified.filter(({ why: reason }) => reason === "").map(({ path }) => path),
+    leftOut: classified
+      .filter(({ why: reason }) => reason !== "")
+      .map(({ path, why: reason }) => `${escapeControls(path)} (${reason})`),
   };
 }
 
-function reasonAgainst(path: string): string {
+function reasonToSkip(path: string): string {
   if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "no plain absolute path";
   if (isInVolumeFolder(path)) return "containers' data";
   return notBackedUp.find(([prefix]) => prefix.test(path))?.[1] ?? "";
@@ -53,8 +55,8 @@ function hostPaths(manifest: string): string[] {
 }
 
 /** Returns the `candidates` that are not inside any of `paths`. */
-export const pathsBeyond = (paths: readonly string[], more: readonly string[]): string[] =>
-  more.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
+export const pathsOutside = (paths: readonly string[], candidates: readonly string[]): string[] =>
+  candidates.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
 
 export function imagesOf(manifests: readonly string[]): string[] {
   const found = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);

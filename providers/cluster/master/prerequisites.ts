@@ -1,11 +1,11 @@
 /** Finds the packages and images that a new machine needs before it can become a master. Nothing is installed here. */
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { partLines, partWord } from "../host/facts.ts";
+import { partLines, partTrimmed } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type ImageTool, imageShell, isImageName } from "./images.ts";
 
-export interface MachineLacks {
+export interface MissingPrerequisites {
   /** The command that installs the missing packages. `images` has the commands that pull the missing images. */
   readonly packages: string | undefined;
   readonly images: readonly string[];
@@ -15,16 +15,16 @@ export interface MachineLacks {
   readonly otherPackages: readonly string[];
 }
 
-interface MissingSoftware extends Pick<MachineLacks, "packages" | "otherPackages"> {
+interface MissingSoftware extends Pick<MissingPrerequisites, "packages" | "otherPackages"> {
   readonly tool: ImageTool;
   /** Image names, not pull commands. */
   readonly images: readonly string[];
 }
 
 /** These packages must have the same version as on the old machine. */
-const ofOpenShift = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|sdn-ovs))?$/;
+const openShiftPackagePattern = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|sdn-ovs))?$/;
 /** Packages that the node, its network and its volumes need, in any version. */
-const calledPackages = new Set([
+const requiredPackages = new Set([
   ...["docker", "cri-o", "cri-tools", "containerd", "conntrack", "conntrack-tools", "dnsmasq", "flannel"],
   ...["iptables-services", "ceph-common", "glusterfs-fuse", "iscsi-initiator-utils", "nfs-utils"],
   ...["device-mapper-multipath", "tuned"],
@@ -34,7 +34,7 @@ const calledPackages = new Set([
  * Lists the installed packages in the same format as a backup, and those of the images that are present.
  * @param pod the kubelet's pod sandbox image; CRI-O ignores it, and uses the image in its own configuration
  */
-export const machineProbe = (images: readonly string[], pod = ""): string =>
+export const prerequisitesProbe = (images: readonly string[], pod = ""): string =>
   withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
 if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
 ${imageShell}
@@ -52,7 +52,7 @@ interface InstalledPackage {
 }
 
 /** Parses the output of `rpm -qa` or `dpkg-query -W`. Other lines are ignored. */
-const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
+const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
   lines.flatMap((line): InstalledPackage[] => {
     const [, deb, version = ""] = /^(\w[\w+.-]{0,200})(?::\w+)?\t([\w+.:~-]{1,200})\s*$/.exec(line) ?? [];
     if (deb !== undefined) return [{ name: deb, exact: `${deb}=${version}`, installer: "apt-get" }];
@@ -61,19 +61,23 @@ const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
     return name === "" ? [] : [{ name, exact, installer: "yum" }];
   });
 
-/** @param packageList the archive's packages.txt @throws Refusal if the output of `machineProbe` is incomplete */
-export function parseMissing(stdout: string, listed: string, images: readonly string[]): MissingSoftware {
+/** @param packageList the archive's packages.txt @throws Refusal if the output of `prerequisitesProbe` is incomplete */
+export function parseMissingSoftware(stdout: string, packageList: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");
-  const there = new Set(packagesIn(partLines(parts.get("packages"))).flatMap(({ name, exact }) => [name, exact]));
-  const wanted = ({ name, exact }: InstalledPackage): string => (ofOpenShift.test(name) ? exact : name);
-  const missing = packagesIn(listed.split("\n")).filter((entry) => !there.has(wanted(entry)));
-  const isNeeded = ({ name }: InstalledPackage): boolean => ofOpenShift.test(name) || calledPackages.has(name);
+  const installed = new Set(
+    parsePackages(partLines(parts.get("packages"))).flatMap(({ name, exact }) => [name, exact]),
+  );
+  const installName = ({ name, exact }: InstalledPackage): string =>
+    openShiftPackagePattern.test(name) ? exact : name;
+  const missing = parsePackages(packageList.split("\n")).filter((entry) => !installed.has(installName(entry)));
+  const isNeeded = ({ name }: InstalledPackage): boolean =>
+    openShiftPackagePattern.test(name) || requiredPackages.has(name);
   const needed = missing.filter(isNeeded);
   const sandbox = partLines(parts.get("sandbox")).filter(isImageName).slice(0, 1);
   return {
-    packages: needed[0] && sh`${needed[0].installer} install ${[...new Set(needed.map(wanted))]}`,
-    tool: partWord(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
+    packages: needed[0] && sh`${needed[0].installer} install ${[...new Set(needed.map(installName))]}`,
+    tool: partTrimmed(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
     images: [...new Set([...images, ...sandbox])].filter((image) => !partLines(parts.get("images")).includes(image)),
     otherPackages: [...new Set(missing.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
   };

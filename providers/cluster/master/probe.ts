@@ -1,10 +1,10 @@
 /** The read-only scripts that collect all facts of a master or a node in one SSH command. */
 import { quote } from "../../formats/text/quote.ts";
-import { etcdQuestions, etcdShell } from "../etcd/shell.ts";
+import { etcdQueries, etcdShell } from "../etcd/shell.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../paths.ts";
-import { authorityShell } from "./ca-shell.ts";
+import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
 /**
@@ -41,7 +41,7 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
   [ -z "$copy" ] || file config-at-start "$copy"; }`;
 
 /** The maximum number of lines in the file that records finished operations. */
-export const mostFinishedLines = 1000;
+export const maxFinishedLines = 1000;
 
 /** Reads a master's files, static pods, etcd member, API health and services. */
 export function masterProbe(options: { address: string; backupDirectory: string }): string {
@@ -71,7 +71,7 @@ ${configAtStartShell}
 ${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
 free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
 part free free ${quote(options.backupDirectory)}
-${authorityShell}
+${caFactsShell}
 part authority authority
 part trust trust
 part signers ls -d ${signerFolders.join(" ")}
@@ -85,7 +85,7 @@ value via $via
 checked etcdctl e3 version
 listens() { command -v ss >/dev/null 2>&1 || return 0; case $(ss -ltn "sport = :$1" 2>/dev/null) in *:"$1"*) ;; *) return 1 ;; esac; }
 if [ $via != none ] && listens 2379; then
-${etcdQuestions}
+${etcdQueries}
 checked v2 e2 ls /
 fi`);
 }

@@ -2,7 +2,7 @@
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { partText, partWord } from "../host/facts.ts";
+import { partText, partTrimmed } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
 import type { ConfiguredFiles, ItemFiles } from "./configured-files.ts";
@@ -63,13 +63,14 @@ export function parseProfile(stdout: string, query: ProfileQuery): ProfileFacts 
   if (!parts.has("package")) return { unknown: "its answer was cut off" };
   const read = <T>(kind: string, names: readonly string[], parse: (text: string) => T | undefined): Record<string, T> =>
     Object.fromEntries(
-      names.flatMap((name, at) => {
-        const value = parts.has(`${kind}:${at}`) ? parse(partText(parts.get(`${kind}:${at}`))) : undefined;
+      names.flatMap((name, index) => {
+        const value = parts.has(`${kind}:${index}`) ? parse(partText(parts.get(`${kind}:${index}`))) : undefined;
         return value === undefined ? [] : [[name, value]];
       }),
     );
   const unread = query.secrets.find(
-    (_path, at) => parts.has(`secret:${at}`) && !/^[0-9a-f]{64} +-$/.test(partWord(parts.get(`secret:${at}`))),
+    (_path, index) =>
+      parts.has(`secret:${index}`) && !/^[0-9a-f]{64} +-$/.test(partTrimmed(parts.get(`secret:${index}`))),
   );
   if (unread !== undefined) return { unknown: `${unread} could not be read` };
   const firstHash = (text: string): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];

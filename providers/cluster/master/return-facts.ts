@@ -1,7 +1,7 @@
 /** The additional facts that are collected for retired masters that are being restored. */
 import type { FileFacts, Unknown } from "../../formats/facts.ts";
 import type { MasterFacts } from "./facts.ts";
-import type { MachineLacks } from "./prerequisites.ts";
+import type { MissingPrerequisites } from "./prerequisites.ts";
 
 /** Credentials that were destroyed on a host, and that a local archive contains. */
 export interface ArchivedCredentials {
@@ -30,12 +30,12 @@ export interface MasterArchive {
   readonly paths: readonly string[];
   /** The reasons why newer archives were skipped. */
   readonly passedOver: readonly string[];
-  readonly lacks: MachineLacks;
+  readonly lacks: MissingPrerequisites;
   /** Notes for the plan about what is not restored or could not be checked. */
   readonly notes?: readonly string[];
 }
 
-export interface MachineSeen {
+export interface NewMachineFacts {
   readonly archive: MasterArchive | Unknown;
   /** The facts as they will be after the archive is restored, or the current facts if there is no archive. */
   readonly facts: MasterFacts;

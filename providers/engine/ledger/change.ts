@@ -2,7 +2,7 @@
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
-import { declaredHosts, ownLogInOf } from "../../formats/settings.ts";
+import { declaredHosts, hostLoginSettings } from "../../formats/settings.ts";
 import {
   type ChangeHost,
   type HostOperations,
@@ -48,7 +48,7 @@ const returningMaster = (operation: ReturnOperation): ReturningMaster => {
 };
 
 /** Returns the object without its undefined fields. */
-const defined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
+const omitUndefined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
   filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
 
 function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
@@ -57,7 +57,7 @@ function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
   );
   const isReturning = isReturn(master) && !master.listsOnly;
   const member = etcd?.direction === "out" ? { ...asHost(etcd), ...(etcd.listsOnly && { roles: [] }) } : undefined;
-  return defined<HostOperations>({
+  return omitUndefined<HostOperations>({
     removal: master?.direction === "out" ? asHost(master) : member,
     nodeRemoval: node && asHost(node),
     return: isReturning ? returningMaster(master) : undefined,
@@ -77,7 +77,7 @@ const isWaitingAdoption = (operation: Operation | undefined): boolean =>
   operation?.state === "waiting" && operation.direction === "in" && operation.source === "scale-up";
 
 const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: boolean): LostRoles =>
-  defined<LostRoles>({
+  omitUndefined<LostRoles>({
     master: operations.master?.direction === "out" && !isDeclaredMaster ? operations.master.address : undefined,
     etcd: operations.etcd?.direction === "out" ? asHost(operations.etcd) : undefined,
     node: operations.node !== undefined && operations.node.state !== "superseded" ? node : undefined,
@@ -102,21 +102,26 @@ export function changeOf(
   const controlPlane = filterKeys(ledger.hosts, (_name, { operations }) => operations?.node?.state !== "open");
   const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...controlPlane, ...ledger.hosts }, (_host, name) => {
     const record = ownValue(ledger.hosts, name) ?? {};
-    const [line, operations] = [ownValue(declared, name), openOperationsOf(record)];
-    const keeps = line && operations.rejoin ? { ...line, roles: line.roles.filter((role) => role !== "etcd") } : line;
-    const isControlPlane = [line, operations.removal].some((host) => host && hasAnyRole(host, ["master", "etcd"]));
-    const hasLine = Object.hasOwn(masters, name) || Object.hasOwn(settings.etcd.hosts, name);
-    const ownLogIn = hasLine || operations.removal ? ownLogInOf(settings, name) : undefined;
-    const lastLogIn = operations.removal && !hasLine ? record.logIn : undefined;
-    return defined<ChangeHost>({
-      keeps: operations.return ? undefined : keeps,
+    const [declaredHost, operations] = [ownValue(declared, name), openOperationsOf(record)];
+    const keptRoles =
+      declaredHost && operations.rejoin
+        ? { ...declaredHost, roles: declaredHost.roles.filter((role) => role !== "etcd") }
+        : declaredHost;
+    const isControlPlane = [declaredHost, operations.removal].some(
+      (host) => host && hasAnyRole(host, ["master", "etcd"]),
+    );
+    const isDeclared = Object.hasOwn(masters, name) || Object.hasOwn(settings.etcd.hosts, name);
+    const ownLogIn = isDeclared || operations.removal ? hostLoginSettings(settings, name) : undefined;
+    const lastLogIn = operations.removal && !isDeclared ? record.logIn : undefined;
+    return omitUndefined<ChangeHost>({
+      keeps: operations.return ? undefined : keptRoles,
       operations,
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
       sharedBalancer: sharedBalancerState(name, ledger, settings),
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
-      uncleaned: settings.etcHosts === "clean" && line === undefined ? uncleanedHostOf(record) : undefined,
+      uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
-      machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
+      machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,
       // The other names of a host that was retired earlier may belong to another host by now.
       names: isControlPlane || operations.return ? record.names : undefined,
       logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
@@ -146,7 +151,7 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
 /** Records the other names and SSH settings of the change's hosts, and keeps those of retired hosts. */
 export function withNamesOf(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
-  const ofLeft = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
-  const named = withField(ledger, "names", { ...ofLeft(fieldOf(ledger, "names")), ...hostNamesOf(change) });
-  return withField(named, "logIn", { ...ofLeft(fieldOf(ledger, "logIn")), ...loginsOf(change) });
+  const onlyRetired = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
+  const withNames = withField(ledger, "names", { ...onlyRetired(fieldOf(ledger, "names")), ...hostNamesOf(change) });
+  return withField(withNames, "logIn", { ...onlyRetired(fieldOf(ledger, "logIn")), ...loginsOf(change) });
 }

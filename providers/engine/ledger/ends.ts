@@ -21,10 +21,10 @@ const followUpLine = (id: string): string => `${id}+follow-up`;
 
 export const hostsCleanedLine = (id: string): string => `${id}+etc-hosts`;
 
-export const endLines = (ids: readonly string[], hasFollowUp: boolean): string[] =>
+export const finishedLines = (ids: readonly string[], hasFollowUp: boolean): string[] =>
   ids.map((id) => (hasFollowUp ? followUpLine(id) : id));
 
-export function planEnd(change: Change): Step[] {
+export function planRecordFinished(change: Change): Step[] {
   const [host] = stayingMasters(change);
   const { finishes: ids = [] } = change;
   if (host === undefined || ids.length === 0) return [];
@@ -37,7 +37,7 @@ export const recordedLines = ({ hosts }: World, { settings }: Change): Set<strin
   new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
 
 /** Closes the operations that a declared master has recorded as finished. */
-export function withRecordedEnds(ledger: Ledger, world: World, change: Change): Ledger {
+export function closeFinishedOperations(ledger: Ledger, world: World, change: Change): Ledger {
   const lines = recordedLines(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {
     if (state === "superseded") return undefined;

@@ -65,7 +65,7 @@ const operationFields = {
   listsOnly: z.literal(true).optional(),
 };
 
-const outSchema = z.object({
+const removalSchema = z.object({
   ...operationFields,
   direction: z.literal("out"),
   /** The time when a master's retirement began. The first releases did not record it. */
@@ -102,10 +102,10 @@ export const returnSchema = z.object({
   lostMember: z.string().optional(),
 });
 
-const inFields = { ...operationFields, direction: z.literal("in") };
-const masterReturnSchema = z.object({ ...inFields, source: z.enum(["disk", "archive"]), ...returnSchema.shape });
-const adoptionSchema = z.object({ ...inFields, source: z.literal("scale-up") });
-const rejoinSchema = z.object({ ...inFields, source: z.literal("disk") });
+const arrivalFields = { ...operationFields, direction: z.literal("in") };
+const masterReturnSchema = z.object({ ...arrivalFields, source: z.enum(["disk", "archive"]), ...returnSchema.shape });
+const adoptionSchema = z.object({ ...arrivalFields, source: z.literal("scale-up") });
+const rejoinSchema = z.object({ ...arrivalFields, source: z.literal("disk") });
 
 const hostRecordSchema = z.object({
   /** The host's address in `masters` and in `etcd.hosts` at the last `up`. Nodes use `node` instead. */
@@ -122,9 +122,9 @@ const hostRecordSchema = z.object({
   /** The latest operation on each role. A master's operation includes its etcd member and its Node. */
   operations: z
     .object({
-      master: z.union([outSchema, masterReturnSchema, adoptionSchema]).optional(),
-      etcd: z.union([outSchema, rejoinSchema]).optional(),
-      node: outSchema.optional(),
+      master: z.union([removalSchema, masterReturnSchema, adoptionSchema]).optional(),
+      etcd: z.union([removalSchema, rejoinSchema]).optional(),
+      node: removalSchema.optional(),
     })
     .optional(),
 });
@@ -136,7 +136,7 @@ export const ledgerSchema = z.object({
 
 export type Identity = z.infer<typeof identitySchema>;
 export type NodeBinding = z.infer<typeof nodeBindingSchema>;
-export type Removal = z.infer<typeof outSchema>;
+export type Removal = z.infer<typeof removalSchema>;
 export type ReturnOperation = z.infer<typeof masterReturnSchema>;
 export type HostRecord = z.infer<typeof hostRecordSchema>;
 export type Ledger = z.infer<typeof ledgerSchema>;
@@ -173,7 +173,7 @@ export const removalsOn = ({ hosts }: Ledger, role: OperationRole): Record<strin
 
 /** Finds a host's removal, trying the roles master, node and etcd in turn. Undefined if it is superseded. */
 export function retirementIn({ operations = {} }: HostRecord): { role: OperationRole; removal: Removal } | undefined {
-  const role = (["master", "node", "etcd"] as const).find((each) => operations[each]?.direction === "out");
+  const role = (["master", "node", "etcd"] as const).find((candidate) => operations[candidate]?.direction === "out");
   const removal = role && operations[role];
   return role && removal?.direction === "out" && removal.state !== "superseded" ? { role, removal } : undefined;
 }
@@ -190,7 +190,7 @@ export const listOperations = (ledger: Ledger): ListedOperation[] =>
   );
 
 /** Returns the hosts that were declared in this list at the last `up`. */
-export const linesIn = ({ hosts }: Ledger, list: "master" | "etcd"): HostAddresses =>
+export const declaredHostsIn = ({ hosts }: Ledger, list: "master" | "etcd"): HostAddresses =>
   mapValues(hosts, ({ lines }) => lines?.[list]);
 
 const withoutEmpty = <T extends object>(fields: T): T =>

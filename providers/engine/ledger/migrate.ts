@@ -57,9 +57,9 @@ export interface DeclaredLines {
 }
 
 /** Every resource derives the same id for the same operation, so the migration alone causes no update. */
-const inherited = (isUnfinished: boolean, ...what: readonly (string | number | undefined)[]) =>
+const inheritedFields = (isUnfinished: boolean, ...idParts: readonly (string | number | undefined)[]) =>
   ({
-    id: `inherited-${sha256Hex(what.join(" ")).slice(0, 16)}`,
+    id: `inherited-${sha256Hex(idParts.join(" ")).slice(0, 16)}`,
     state: isUnfinished ? "open" : "done",
     inherited: true,
   }) as const;
@@ -69,24 +69,24 @@ function masterOperations(keys: OlderKeys, { masters }: DeclaredLines): Operatio
   const begun = keys.begun ?? keys.retired;
   const retirements = mapValues(keys.retired, (address, name): Operation<"master"> => {
     const { left, marks } = keys.known[name] ?? {};
-    const remembered = { ...(left !== undefined && { left }), ...(marks && { marks }) };
+    const stored = { ...(left !== undefined && { left }), ...(marks && { marks }) };
     return {
-      ...inherited(name in begun, "retire", name),
+      ...inheritedFields(name in begun, "retire", name),
       address,
       roles: masterRoles,
       direction: "out",
-      ...remembered,
+      ...stored,
     };
   });
   const arrivals = mapValues(masters, (address, name): Operation<"master"> | undefined => {
     const arrival = { address, roles: masterRoles, direction: "in" } as const;
     if ([...keys.adopting, ...keys.begunAdoptions].includes(name))
-      return { ...inherited(keys.begunAdoptions.includes(name), "adopt", name), ...arrival, source: "scale-up" };
+      return { ...inheritedFields(keys.begunAdoptions.includes(name), "adopt", name), ...arrival, source: "scale-up" };
     const left = keys.begunReturns[name]?.left ?? keys.lastReturn[name];
     if (left === undefined) return undefined;
-    const { anew, ...remembered } = keys.begunReturns[name] ?? { anew: undefined, left, wasOut: true, machine: "" };
+    const { anew, ...stored } = keys.begunReturns[name] ?? { anew: undefined, left, wasOut: true, machine: "" };
     const source = anew === true ? "archive" : "disk";
-    return { ...inherited(name in keys.begunReturns, "return", name, left), ...arrival, source, ...remembered };
+    return { ...inheritedFields(name in keys.begunReturns, "return", name, left), ...arrival, source, ...stored };
   });
   return { ...arrivals, ...retirements };
 }
@@ -96,12 +96,12 @@ function memberOperations(keys: OlderKeys, { masters }: DeclaredLines): Operatio
   const rejoins = mapValues(
     filterKeys(masters, (name) => isBegun(name) || keys.joining.includes(name)),
     (address, name): Operation<"etcd"> => ({
-      ...inherited(isBegun(name), "rejoin", name),
+      ...inheritedFields(isBegun(name), "rejoin", name),
       ...{ address, roles: ["etcd"], direction: "in", source: "disk" },
     }),
   );
   const removals = mapValues(keys.membersOut, (host, name): Operation<"etcd"> => ({
-    ...inherited(isBegun(name), "remove member", name, ...host.roles),
+    ...inheritedFields(isBegun(name), "remove member", name, ...host.roles),
     ...host,
     direction: "out",
   }));
@@ -110,7 +110,7 @@ function memberOperations(keys: OlderKeys, { masters }: DeclaredLines): Operatio
 
 const nodeOperations = ({ nodesOut }: OlderKeys): Operations<"node"> =>
   mapValues(nodesOut, ({ address, created }, name): Operation<"node"> => ({
-    ...inherited(false, "retire node", name, created),
+    ...inheritedFields(false, "retire node", name, created),
     ...{ address, roles: ["node"], direction: "out" },
   }));
 

@@ -5,16 +5,16 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } from "./ledger.ts";
 import { type DeclaredLines, migrateToLedger, olderKeysSchema } from "./migrate.ts";
 
-const startOver = "run `pulumi destroy`, which changes no host, and then `pulumi up`";
+const startOverAdvice = "run `pulumi destroy`, which changes no host, and then `pulumi up`";
 
-function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, at: readonly string[]): T {
+function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: readonly string[]): T {
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
   const [{ path, message } = { path: [], message: "" }] = error.issues;
-  const where = escapeControls([...at, ...path.map(String)].join(".")).slice(0, 200);
+  const where = escapeControls([...pathPrefix, ...path.map(String)].join(".")).slice(0, 200);
   throw new Refusal(
     "state-invalid",
-    `the stack's state is damaged at ${where} (${escapeControls(message)}). Import an earlier state with \`pulumi stack import\`, or ${startOver}`,
+    `the stack's state is damaged at ${where} (${escapeControls(message)}). Import an earlier state with \`pulumi stack import\`, or ${startOverAdvice}`,
   );
 }
 
@@ -29,7 +29,7 @@ export function parseLedger(properties: Readonly<Record<string, unknown>>, lines
   if (typeof stored?.version === "number" && stored.version > ledgerVersion)
     throw new Refusal(
       "state-newer",
-      `the stack's state has format ${stored.version}, and this release reads formats up to ${ledgerVersion}. Install the release that wrote it, or ${startOver}`,
+      `the stack's state has format ${stored.version}, and this release reads formats up to ${ledgerVersion}. Install the release that wrote it, or ${startOverAdvice}`,
     );
   return parseOrRefuse(ledgerSchema, stored, ["ledger"]);
 }

@@ -4,22 +4,22 @@ import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/settings.ts";
-import { type Ledger, isUnfinished, linesIn, removalsOn } from "./ledger.ts";
+import { type Ledger, isUnfinished, declaredHostsIn, removalsOn } from "./ledger.ts";
 import { sharedBalancerState } from "./shared-balancers.ts";
 
 type Lists = Pick<Settings, "masters">;
 
 /** Masters whose lines were deleted from the configuration since the last `up`. */
 export const deletedMasters = (ledger: Ledger, { masters }: Lists): HostAddresses =>
-  filterKeys(linesIn(ledger, "master"), (name) => !(name in masters));
+  filterKeys(declaredHostsIn(ledger, "master"), (name) => !(name in masters));
 
 /** Masters whose retirement an earlier run began, and may not have finished. */
 export const begunRetirements = (ledger: Ledger, { masters }: Lists): HostAddresses =>
-  addressesOf(filterKeys(removalsOn(ledger, "master"), (name, out) => isUnfinished(out) && !(name in masters)));
+  addressesOf(filterKeys(removalsOn(ledger, "master"), (name, removal) => isUnfinished(removal) && !(name in masters)));
 
 /** Masters that were not declared at the last `up`. */
 export function addedMasters(ledger: Ledger, { masters }: Lists): string[] {
-  const before = linesIn(ledger, "master");
+  const before = declaredHostsIn(ledger, "master");
   return Object.keys(masters).filter((name) => !(name in before));
 }
 
@@ -37,12 +37,12 @@ export const deletedNodes = ({ hosts }: Ledger, { nodes }: Pick<Settings, "nodes
   );
 
 export const deletedEtcdHosts = (ledger: Ledger, { etcd }: Pick<Settings, "etcd">): HostAddresses =>
-  filterKeys(linesIn(ledger, "etcd"), (name) => !(name in etcd.hosts));
+  filterKeys(declaredHostsIn(ledger, "etcd"), (name) => !(name in etcd.hosts));
 
 /** Returns the machine id prefixes that `machine-changed` entries acknowledge for a host. */
 export function acknowledgedMachines(name: string, { acknowledge }: Pick<Settings, "acknowledge">): string[] {
-  const start = `machine-changed:${name}:`;
-  return acknowledge.filter((entry) => entry.startsWith(start)).map((entry) => entry.slice(start.length));
+  const prefix = `machine-changed:${name}:`;
+  return acknowledge.filter((entry) => entry.startsWith(prefix)).map((entry) => entry.slice(prefix.length));
 }
 
 export interface RequestedOperation {
@@ -72,7 +72,7 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
     replace: Object.keys(settings.masters).filter(isReplaced),
     adopt: added.filter((name) => !(name in retired)),
   };
-  return Object.entries(names).flatMap(([kind, some]) => some.map((name) => ({ name, kind }) as RequestedOperation));
+  return Object.entries(names).flatMap(([kind, hosts]) => hosts.map((name) => ({ name, kind }) as RequestedOperation));
 }
 
 /**
@@ -80,12 +80,15 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
  * load balancer has not moved.
  */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
-  const members = linesIn(ledger, "etcd");
-  const hadOtherLine = (name: string): boolean =>
+  const members = declaredHostsIn(ledger, "etcd");
+  const hadOtherRole = (name: string): boolean =>
     name in members || sharedBalancerState(name, ledger, settings) === "declared";
-  const others = filterKeys(declaredHosts(settings), (name) => !(name in nodes && hadOtherLine(name)));
+  const others = filterKeys(declaredHosts(settings), (name) => !(name in nodes && hadOtherRole(name)));
   const taken = new Set(Object.entries(others).flatMap(([name, { address }]) => [name, address].map(canonicalAddress)));
   return Object.keys(
-    filterKeys(nodes, (name, address) => ![name, address].some((word) => taken.has(canonicalAddress(word)))),
+    filterKeys(
+      nodes,
+      (name, address) => ![name, address].some((nameOrAddress) => taken.has(canonicalAddress(nameOrAddress))),
+    ),
   );
 }

@@ -15,8 +15,8 @@ export const forgottenBalancerRisk = (name: string): string => `balancer-forgott
 export function sharedBalancerState(name: string, ledger: Ledger, settings: Settings): ChangeHost["sharedBalancer"] {
   const address = ownValue(ledger.hosts, name)?.sharedBalancer;
   if (address === undefined) return undefined;
-  const isThere = (other: string): boolean => canonicalAddress(other) === canonicalAddress(address);
-  const declared = filterKeys(haproxiesIn(settings), (_name, entry) => isThere(entry.address));
+  const isSameAddress = (other: string): boolean => canonicalAddress(other) === canonicalAddress(address);
+  const declared = filterKeys(haproxiesIn(settings), (_name, entry) => isSameAddress(entry.address));
   if (Object.hasOwn(declared, name)) return "declared";
   return Object.hasOwn(settings.loadBalancers, name) || Object.keys(declared).length > 0 ? undefined : "deleted";
 }

@@ -6,10 +6,10 @@ import { isStillDue } from "../model/read-back.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";
 import { stepLabel } from "../pages/steps.ts";
-import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-steps.ts";
+import { type PlannedSteps, type StepProgress, applyPlannedSteps } from "./apply-steps.ts";
 import { type Chain, type StepContext, actionOf } from "./session.ts";
 
-const interval = 2;
+const pollSeconds = 2;
 
 export interface FreshPlan {
   readonly world: World;
@@ -22,10 +22,10 @@ export const reasonUndone = (step: Step, { world, change, due }: FreshPlan, chai
   isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
 /** Returns how long to wait for a step's effect. A command may keep running after its connection is lost. */
-function patienceFor(step: Step, lost: unknown, chain: Chain): number {
+function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
   // If the lost response was a load balancer's, no command is running on the master itself.
-  const isOwn = unknownOutcomes(lost).some(({ host }) => host === step.host);
-  return (isOwn ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
+  const isOnStepHost = unknownOutcomes(error).some(({ host }) => host === step.host);
+  return (isOnStepHost ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }
 
 /**
@@ -34,28 +34,28 @@ function patienceFor(step: Step, lost: unknown, chain: Chain): number {
  */
 async function readStepsBack(
   open: readonly Step[],
-  lost: unknown,
-  look: () => Promise<FreshPlan>,
+  error: unknown,
+  replan: () => Promise<FreshPlan>,
   { session, say }: StepContext,
 ): Promise<readonly Step[]> {
   const { clock } = session.driver;
-  const end = clock.now() + Math.max(...open.map((step) => patienceFor(step, lost, session.chain))) * 1000;
+  const deadline = clock.now() + Math.max(...open.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
   say(
-    `the answer was lost (${messageOf(lost)}); reading back what the hosts show of: ${open.map(stepLabel).join("; ")}`,
+    `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${open.map(stepLabel).join("; ")}`,
   );
   for (;;) {
     await requireEngine();
-    const { wrong, due } = await lookForUndone(open, look, session.chain);
+    const { wrong, due } = await findUndoneSteps(open, replan, session.chain);
     if (wrong.length === 0) {
       say("the answer was lost; the hosts show it done");
       return due;
     }
-    if (clock.now() >= end)
+    if (clock.now() >= deadline)
       throw new Error(
-        `${messageOf(lost)}\nread back: ${wrong.join("; ")}; it is not repeated in this run: the next \`pulumi up\` looks again, and does what is still due`,
-        { cause: lost },
+        `${messageOf(error)}\nread back: ${wrong.join("; ")}; it is not repeated in this run: the next \`pulumi up\` looks again, and does what is still due`,
+        { cause: error },
       );
-    await clock.sleep(interval);
+    await clock.sleep(pollSeconds);
   }
 }
 
@@ -64,40 +64,40 @@ async function readStepsBack(
  * @param replan undefined for steps whose effect cannot be seen on the hosts
  * @returns the remaining steps after such a check, or undefined if the plan ran to completion
  */
-export async function carryOutOrReadBack(
+export async function applyPlanWithReadBack(
   context: StepContext,
   plan: PlannedSteps,
   progress: StepProgress,
-  look: (() => Promise<FreshPlan>) | undefined,
+  replan: (() => Promise<FreshPlan>) | undefined,
 ): Promise<readonly Step[] | undefined> {
   try {
-    await carryOutSteps(context, plan, progress);
+    await applyPlannedSteps(context, plan, progress);
     return undefined;
   } catch (error) {
     const open = plan.steps.filter(
       (step) => step.apart !== true && progress.begun.has(step) && !progress.done.has(step),
     );
-    if (look === undefined || unknownOutcomes(error).length === 0 || open.length === 0) throw error;
-    const left = await readStepsBack(open, error, look, context);
+    if (replan === undefined || unknownOutcomes(error).length === 0 || open.length === 0) throw error;
+    const remaining = await readStepsBack(open, error, replan, context);
     for (const step of open) {
       progress.done.add(step);
       context.session.record.readBack(plan.resource, step);
       plan.note(step, "not known: its answer was lost");
     }
-    return left;
+    return remaining;
   }
 }
 
-async function lookForUndone(
+async function findUndoneSteps(
   open: readonly Step[],
-  look: () => Promise<FreshPlan>,
+  replan: () => Promise<FreshPlan>,
   chain: Chain,
 ): Promise<{ wrong: string[]; due: readonly Step[] }> {
   try {
-    const fresh = await look();
+    const fresh = await replan();
     const wrong = open.flatMap((step) => {
-      const why = reasonUndone(step, fresh, chain);
-      return why === undefined ? [] : [`${stepLabel(step)}: ${why}`];
+      const reason = reasonUndone(step, fresh, chain);
+      return reason === undefined ? [] : [`${stepLabel(step)}: ${reason}`];
     });
     return { wrong, due: fresh.due };
   } catch (error) {

@@ -9,7 +9,7 @@ import { mastersOutOfPools } from "../model/pools.ts";
 import { type ScheduleStage, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
-import { standingNow } from "../pages/cluster-status.ts";
+import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
 import type { StepRecord } from "./resource-definition.ts";
@@ -40,7 +40,11 @@ export interface PlannedSteps {
 export const isSkipped = (step: Step, { left }: StepProgress): boolean => step.needsAllHosts === true && left.size > 0;
 
 /** @throws Refusal before any change, or the error of a failed step once no other step is running */
-export async function carryOutSteps(context: StepContext, plan: PlannedSteps, progress: StepProgress): Promise<void> {
+export async function applyPlannedSteps(
+  context: StepContext,
+  plan: PlannedSteps,
+  progress: StepProgress,
+): Promise<void> {
   for (const step of plan.steps) {
     const refusal = plan.refused(step);
     if (refusal === undefined) continue;
@@ -52,15 +56,15 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
   const blocked = new Map<string, string>();
   for (const stage of stages) {
     if (stage.chains.flat().every((step) => isSkipped(step, progress))) continue;
-    if (stage.apart) await carryOutApart(context, plan, progress, stage);
+    if (stage.apart) await applyPerHost(context, plan, progress, stage);
     else
       await runConcurrently(stage.chains, stage.atOnce, async (chain) => {
         const wave = chain[0]?.wave;
         try {
-          for (const step of chain) await carryOutStepAloud(context, plan, progress, step);
+          for (const step of chain) await applyAndReportStep(context, plan, progress, step);
         } catch (error) {
           if (wave === undefined) throw error;
-          await requireHostAtFault(context, error);
+          await throwIfFatal(context, error);
           blocked.set(wave.node, messageOf(error));
         }
       });
@@ -70,28 +74,28 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
 }
 
 /** Throws if the error must stop the whole run, and not only the work on one host. */
-async function requireHostAtFault(context: StepContext, error: unknown): Promise<void> {
+async function throwIfFatal(context: StepContext, error: unknown): Promise<void> {
   // If pulumi has exited, the lock is lost or the audit record cannot be written, the host is not the cause.
   await requireChangeAllowed(context);
   context.session.record.require();
   if (error instanceof FatalHostError || error instanceof Interrupted) throw error;
 }
 
-async function carryOutStepAloud(
+async function applyAndReportStep(
   context: StepContext,
   plan: PlannedSteps,
   progress: StepProgress,
   step: Step,
 ): Promise<void> {
-  const which = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
-  plan.begin(`${which} ${stepLabel(step)} …`, step);
+  const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
+  plan.begin(`${position} ${stepLabel(step)} …`, step);
   const say = (text: string) => context.say(`     ${text}`);
-  const took = await carryOutStep({ ...context, say }, plan, progress, step);
-  context.say(`${which} done in ${took}`);
+  const took = await applyAndTimeStep({ ...context, say }, plan, progress, step);
+  context.say(`${position} done in ${took}`);
 }
 
 /** @returns the formatted duration */
-async function carryOutStep(
+async function applyAndTimeStep(
   context: StepContext,
   { resource, steps, note }: PlannedSteps,
   progress: StepProgress,
@@ -103,10 +107,10 @@ async function carryOutStep(
   const place = { resource, number: point.number, of: steps.length };
   const cut = () => context.session.connections.cut(step.host);
   progress.begun.set(step, started);
-  const remembered = await withTiming("step", step.do, () =>
+  const result = await withTiming("step", step.do, () =>
     runWithFaults(point, () => applyStep(context, step, place), cut),
   );
-  if (remembered !== undefined) progress.records.push({ step, record: remembered });
+  if (result !== undefined) progress.records.push({ step, record: result });
   const took = `${((Date.now() - started) / 1000).toFixed(1)} s`;
   note(step, took);
   progress.done.add(step);
@@ -114,14 +118,14 @@ async function carryOutStep(
 }
 
 /** Works on several hosts in parallel. A failed host is left for the next run, unless the error is fatal. */
-async function carryOutApart(
+async function applyPerHost(
   context: StepContext,
   plan: PlannedSteps,
   progress: StepProgress,
   { chains, atOnce }: ScheduleStage,
 ): Promise<void> {
   const total = chains.length;
-  const { count, stop } = countingHosts(total, progress, plan.begin);
+  const { count, stop } = startHostCounter(total, progress, plan.begin);
   plan.begin(`${total} ${total === 1 ? "host" : "hosts"}, at most ${atOnce} at the same time …`);
   try {
     await runConcurrently(chains, atOnce, async (chain) => {
@@ -129,9 +133,9 @@ async function carryOutApart(
       try {
         if (!progress.left.has(host))
           for (const step of chain)
-            await carryOutStep({ ...context, say: (text) => context.say(`     ${text}`) }, plan, progress, step);
+            await applyAndTimeStep({ ...context, say: (text) => context.say(`     ${text}`) }, plan, progress, step);
       } catch (error) {
-        await requireHostAtFault(context, error);
+        await throwIfFatal(context, error);
         progress.left.set(host, messageOf(error));
       }
       if (progress.left.has(host)) context.say(`     left behind: ${host}: ${progress.left.get(host) ?? ""}`);
@@ -143,22 +147,22 @@ async function carryOutApart(
 }
 
 /** Reports progress after every 10 hosts, and after 10 s without a report. */
-function countingHosts(
+function startHostCounter(
   total: number,
   progress: StepProgress,
   say: (text: string) => void,
 ): { count: () => void; stop: () => void } {
-  let [ended, reportedAt] = [0, Date.now()];
-  const tell = () => {
+  let [finished, reportedAt] = [0, Date.now()];
+  const report = () => {
     reportedAt = Date.now();
-    say(`${ended} of ${total} hosts${progress.left.size === 0 ? "" : `, ${progress.left.size} left behind`}`);
+    say(`${finished} of ${total} hosts${progress.left.size === 0 ? "" : `, ${progress.left.size} left behind`}`);
   };
   const timer = setInterval(() => {
-    if (Date.now() - reportedAt >= 9500) tell();
+    if (Date.now() - reportedAt >= 9500) report();
   }, 10_000);
   const count = () => {
-    ended += 1;
-    if (ended % 10 === 0 || ended === total) tell();
+    finished += 1;
+    if (finished % 10 === 0 || finished === total) report();
   };
   return { count, stop: () => clearInterval(timer) };
 }
@@ -184,22 +188,25 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
   );
 }
 
-const secondsToAnswer = 20;
+const statusTimeoutSeconds = 20;
 
 /** Describes the cluster's status after a failure, and what to do next. Empty without a Pulumi engine. */
-export async function clusterAfterFailure(session: Session, change: Change): Promise<string> {
+export async function describeClusterAfterFailure(session: Session, change: Change): Promise<string> {
   if (!session.pages.log.hasEngine) return "";
   session.forget();
-  const standing = await Promise.race([
+  const status = await Promise.race([
     session
       .look(change)
       .then(
-        (now) => [standingNow(now.world, change), ...mastersOutOfPools(now.world, now.change)].join("\n"),
+        (current) =>
+          [describeCurrentStatus(current.world, change), ...mastersOutOfPools(current.world, current.change)].join(
+            "\n",
+          ),
         messageOf,
       ),
     new Promise<string>((resolve) =>
-      setTimeout(resolve, secondsToAnswer * 1000, `it does not answer within ${secondsToAnswer} s`).unref(),
+      setTimeout(resolve, statusTimeoutSeconds * 1000, `it does not answer within ${statusTimeoutSeconds} s`).unref(),
     ),
   ]);
-  return `\nthe cluster now: ${standing}\nnothing else was begun; mend the cause, then \`pulumi up\` goes on from here`;
+  return `\nthe cluster now: ${status}\nnothing else was begun; mend the cause, then \`pulumi up\` goes on from here`;
 }

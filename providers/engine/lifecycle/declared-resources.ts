@@ -17,7 +17,7 @@ export interface DeclaredKind<I = object> {
   inputs?(settings: Settings, name: string): I;
 }
 
-export interface KindsOfStack<Kind extends DeclaredKind = DeclaredKind> {
+export interface StackResourceKinds<Kind extends DeclaredKind = DeclaredKind> {
   kinds(settings: Settings): readonly Kind[];
 }
 
@@ -35,7 +35,7 @@ export const declaredInputs = (kind: DeclaredKind, settings: Settings, name: str
 
 /** Returns the resources in the chain's order, without load balancers of the kind `command`. */
 export function declaredResources<Kind extends DeclaredKind>(
-  chain: KindsOfStack<Kind>,
+  chain: StackResourceKinds<Kind>,
   settings: Settings,
 ): DeclaredResource<Kind>[] {
   const haproxies = Object.keys(haproxiesIn(settings));
@@ -49,27 +49,27 @@ export function declaredResources<Kind extends DeclaredKind>(
 }
 
 /** Maps each resource's label, in the chain's order, to its direct dependencies. Includes all load balancers. */
-export function waitingOrder(chain: KindsOfStack, settings: Settings): Map<string, readonly string[]> {
+export function resourceDependencies(chain: StackResourceKinds, settings: Settings): Map<string, readonly string[]> {
   const order = new Map<string, readonly string[]>();
   // The dependencies of the previous resource, and those of the next resource.
   let [start, ends]: [readonly string[], readonly string[]] = [[], []];
   for (const kind of chain.kinds(settings)) {
-    const turns =
+    const batches =
       kind.name === undefined
-        ? balancerTurns(Object.keys(settings.loadBalancers), settings).map((turn) =>
-            turn.map((loadBalancer) => resourceLabel(kind, { loadBalancer })),
+        ? balancerBatches(Object.keys(settings.loadBalancers), settings).map((batch) =>
+            batch.map((loadBalancer) => resourceLabel(kind, { loadBalancer })),
           )
         : [[kind.type]];
     if (kind.beside === undefined) [start, ends] = [ends, []];
-    for (const [at, turn] of turns.entries()) for (const label of turn) order.set(label, turns[at - 1] ?? start);
-    ends = [...ends, ...(turns.at(-1) ?? [])];
+    for (const [at, batch] of batches.entries()) for (const label of batch) order.set(label, batches[at - 1] ?? start);
+    ends = [...ends, ...(batches.at(-1) ?? [])];
   }
   return order;
 }
 
 /** Returns the labels of all direct and indirect dependencies of a resource, in the chain's order. */
-export function allBefore(chain: KindsOfStack, settings: Settings, label: string): string[] {
-  const order = waitingOrder(chain, settings);
+export function allDependenciesOf(chain: StackResourceKinds, settings: Settings, label: string): string[] {
+  const order = resourceDependencies(chain, settings);
   const earlier = new Set(order.get(label));
   for (const known of earlier) for (const other of order.get(known) ?? []) earlier.add(other);
   const labels = declaredResources(chain, settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
@@ -80,16 +80,16 @@ export function allBefore(chain: KindsOfStack, settings: Settings, label: string
  * Groups load balancers into batches. The first runs alone, as a canary. Later haproxies run in parallel, except one
  * that needs a restart, which causes downtime. Load balancers of the kind `command` always run alone.
  */
-export function balancerTurns(names: readonly string[], { loadBalancers }: Settings): string[][] {
-  const isSociable = (name: string | undefined): boolean => {
+export function balancerBatches(names: readonly string[], { loadBalancers }: Settings): string[][] {
+  const canRunInParallel = (name: string | undefined): boolean => {
     const entry = loadBalancers[name ?? ""];
     return entry?.kind === "haproxy" && !entry.restart;
   };
-  const turns: string[][] = [];
+  const batches: string[][] = [];
   for (const name of names) {
-    const last = turns.length > 1 ? turns.at(-1) : undefined;
-    if (last !== undefined && isSociable(name) && isSociable(last[0])) last.push(name);
-    else turns.push([name]);
+    const last = batches.length > 1 ? batches.at(-1) : undefined;
+    if (last !== undefined && canRunInParallel(name) && canRunInParallel(last[0])) last.push(name);
+    else batches.push([name]);
   }
-  return turns;
+  return batches;
 }

@@ -6,7 +6,7 @@ import { engineAddress } from "../../remote/machine/engine.ts";
 import { isRefreshedPlan } from "./refresh-option.ts";
 
 /** In characters. Pulumi's limit is 4 MiB. */
-const longestMessage = 1_000_000;
+const maxMessageLength = 1_000_000;
 
 export class EngineLog {
   readonly #engine: string | undefined;
@@ -42,8 +42,8 @@ export class EngineLog {
     if (text === "") return;
     if (!this.hasEngine) printLines("", text);
     else
-      for (let from = 0; from < text.length; from += longestMessage)
-        await this.#log("", text.slice(from, from + longestMessage), false);
+      for (let from = 0; from < text.length; from += maxMessageLength)
+        await this.#log("", text.slice(from, from + maxMessageLength), false);
   }
 
   /** Logs each warning only once per run. Without an engine, it goes to stderr. */
@@ -92,13 +92,13 @@ function engineCommand(): EngineCommand | undefined {
   if (engineAddress() === undefined) return undefined;
   try {
     for (let pid = process.ppid; pid > 1; pid = parentOf(pid)) {
-      const [program = "", ...words] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
+      const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
       if (!/(?:^|\/)pulumi$/.test(program)) continue;
       return {
-        diff: words.some((word) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(word)),
-        refreshes: words.includes("refresh"),
-        plansDrift: isRefreshedPlan(words, process.env, readProjectFile()),
-        terminal: !words.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
+        diff: args.some((arg) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(arg)),
+        refreshes: args.includes("refresh"),
+        plansDrift: isRefreshedPlan(args, process.env, readProjectFile()),
+        terminal: !args.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
       };
     }
   } catch {

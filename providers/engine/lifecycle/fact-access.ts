@@ -21,17 +21,17 @@ export type FactCollectors = Readonly<
   >
 >;
 
-export const answeringMasters = (world: World, change: Change): [name: string, address: string][] =>
+export const reachableMasters = (world: World, change: Change): [name: string, address: string][] =>
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
 
 /** Returns the master through which to query the cluster, or undefined if the cluster's API is unreachable. */
 export function masterToQuery(session: FactSource, world: World, change: Change): RemoteHost | undefined {
-  const [through] = isReachable(world.cluster) ? answeringMasters(world, change) : [];
+  const [through] = isReachable(world.cluster) ? reachableMasters(world, change) : [];
   return through && session.host(...through);
 }
 
 /** Limits concurrency, because there may be hundreds of nodes. */
-export const probedAtOnce = 20;
+export const maxParallelProbes = 20;
 
 /** Returns undefined if the host was not queried. */
 export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>
@@ -44,10 +44,10 @@ export async function probeHosts<T extends object>(
   hosts: HostAddresses,
   probe: (host: RemoteHost, name: string) => Promise<T | Unreachable | undefined>,
 ): Promise<Record<string, T | Unreachable>> {
-  const answers = await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
+  const results = await runConcurrently(Object.entries(hosts), maxParallelProbes, async ([name, address]) => {
     const known = factsInAnyRole(world, name);
-    const isSilent = known !== undefined && "unreachable" in known;
-    return [name, isSilent ? (known as Unreachable) : await probe(session.host(name, address), name)] as const;
+    const isUnreachable = known !== undefined && "unreachable" in known;
+    return [name, isUnreachable ? (known as Unreachable) : await probe(session.host(name, address), name)] as const;
   });
-  return mapValues(Object.fromEntries(answers), (answer) => answer);
+  return mapValues(Object.fromEntries(results), (result) => result);
 }

@@ -8,7 +8,7 @@ import { defaultInventory } from "../../cluster/inventory/collect-default.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
-import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { type ClusterHosts, addressesOf } from "../../formats/roles.ts";
@@ -17,7 +17,7 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
-import { askAtApiPort } from "../model/api-ports.ts";
+import { probeBalancerApi } from "../model/api-ports.ts";
 import { withLeaving } from "../model/change-edits.ts";
 import {
   allWithRole,
@@ -36,40 +36,40 @@ import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
 import { withLeavingNodes } from "../model/nodes.ts";
-import { hasNoOperations, isLeftInCluster, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
+import { hasNoOperations, isStillReferenced, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
 import { balancerProbeOptions } from "../model/pools.ts";
 import { leavingPatterns } from "../model/search-patterns.ts";
 import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../model/world.ts";
 import type { FactCollectors, FactSource } from "./fact-access.ts";
 import type { Probes } from "./probes.ts";
 
-const freshness = 60;
+const cacheSeconds = 60;
 
 /** Facts about nodes are cached longer, because there may be hundreds and only a step on a node changes them. */
-const nodeFreshness = 600;
+const nodeCacheSeconds = 600;
 
 /** An unreachable host that is acknowledged as gone or down is retried rarely, as each attempt may take 10 s. */
-const goneFreshness = 300;
+const goneCacheSeconds = 300;
 
-const nodesAtOnce = 20;
+const maxParallelNodes = 20;
 
 /** The cached facts that a step invalidates. `members` means all masters and etcd hosts. */
 export type ChangedFacts =
   "nothing" | "host" | "cluster" | "host and cluster" | "host, cluster and balancers" | "members" | "everything";
 
 /** The origin of cached facts. `several` means that they are derived from other facts, or from several hosts. */
-interface FactsSource {
+interface FactOrigin {
   readonly of: "member" | "balancer" | "inventory" | "cluster" | "several";
   readonly host?: string;
 }
 
-const ofCluster: FactsSource = { of: "cluster" };
-const ofSeveral: FactsSource = { of: "several" };
+const ofCluster: FactOrigin = { of: "cluster" };
+const ofSeveral: FactOrigin = { of: "several" };
 /** Extra facts that come only from the cluster's API. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
 /** The sources that each kind of change invalidates. Facts from `several` sources are invalidated by every change. */
-const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (FactsSource["of"] | "step's host")[]> = {
+const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (FactOrigin["of"] | "step's host")[]> = {
   host: ["step's host"],
   cluster: ["cluster"],
   "host and cluster": ["step's host", "cluster"],
@@ -78,7 +78,11 @@ const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (Fac
   everything: ["member", "balancer", "inventory", "cluster"],
 };
 
-function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
+function isInvalidatedBy(
+  changes: Exclude<ChangedFacts, "nothing">,
+  stepHost: string,
+  { of, host }: FactOrigin,
+): boolean {
   const sources = invalidatedSources[changes];
   return of === "several" || sources.includes(of) || (sources.includes("step's host") && host === stepHost);
 }
@@ -86,14 +90,14 @@ function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: strin
 export class FactCache {
   readonly #session: FactSource;
   readonly #collectors: FactCollectors;
-  readonly #seen = new Map<string, { at: number; seen: Promise<object>; source: FactsSource }>();
-  readonly #nodesSeen = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
+  readonly #entries = new Map<string, { at: number; seen: Promise<object>; source: FactOrigin }>();
+  readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
   /** Unreachable hosts that are acknowledged as gone or down. */
   readonly #gone = new Map<string, { at: number; facts: Unreachable }>();
   /** The inventory files as last read, kept so that unchanged files are not parsed again. */
   #texts: InventoryTexts | undefined;
-  #lookAtNodes: Promise<unknown> = Promise.resolve();
-  #outdatings = 0;
+  #nodeQueue: Promise<unknown> = Promise.resolve();
+  #invalidations = 0;
 
   constructor(session: FactSource, collectors: FactCollectors) {
     this.#session = session;
@@ -111,9 +115,10 @@ export class FactCache {
   /** Removes the cached facts that a step on this host invalidates. */
   forget(changes: ChangedFacts = "everything", host = ""): void {
     if (changes === "nothing") return;
-    this.#outdatings += 1;
-    this.#nodesSeen.delete(host);
-    for (const [key, { source }] of this.#seen) if (isOutdatedBy(changes, host, source)) this.#seen.delete(key);
+    this.#invalidations += 1;
+    this.#nodeEntries.delete(host);
+    for (const [key, { source }] of this.#entries)
+      if (isInvalidatedBy(changes, host, source)) this.#entries.delete(key);
   }
 
   /**
@@ -124,7 +129,7 @@ export class FactCache {
   async at(
     change: Change,
     begun: ReadonlySet<string> = new Set(),
-    asks: readonly ExtraFacts[] = [],
+    extras: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
     const key = JSON.stringify([
       stayingHosts(change),
@@ -134,21 +139,21 @@ export class FactCache {
       leavingNodes(change),
       [...begun],
     ]);
-    const outdatings = this.#outdatings;
+    const invalidations = this.#invalidations;
     // If a parallel step finishes meanwhile, results derived from these facts are outdated and must not be cached.
-    const derived = <T extends object>(name: string, make: () => Promise<T>, source?: FactsSource): Promise<T> =>
-      outdatings === this.#outdatings ? this.#fresh(`${name} ${key}`, make, source) : make();
-    const observed = this.#fresh(key, () => this.#observe(change, begun));
-    const [seenBefore, nodes] = await Promise.all([observed, this.#nodesFor(change, asks, observed)]);
-    const first = { ...seenBefore, nodes };
+    const derived = <T extends object>(name: string, make: () => Promise<T>, source?: FactOrigin): Promise<T> =>
+      invalidations === this.#invalidations ? this.#cached(`${name} ${key}`, make, source) : make();
+    const observed = this.#cached(key, () => this.#observe(change, begun));
+    const [observedFacts, nodes] = await Promise.all([observed, this.#nodesFor(change, extras, observed)]);
+    const first = { ...observedFacts, nodes };
     const named = withObservedNames(first, change);
-    const left = filterKeys(
+    const referenced = filterKeys(
       leavingHosts(change),
-      (name, host) => begun.has(name) && isLeftInCluster(first, withLeaving(named, { [name]: host })),
+      (name, host) => begun.has(name) && isStillReferenced(first, withLeaving(named, { [name]: host })),
     );
     const base = {
       ...first,
-      ...(await derived(JSON.stringify(left), () => this.#withLeft(change, first, left))),
+      ...(await derived(JSON.stringify(referenced), () => this.#withEarlierLeaving(change, first, referenced))),
     };
     const known = withObservedNames(base, change);
     const collect: CollectFacts = (extra) =>
@@ -157,82 +162,87 @@ export class FactCache {
         () => this.#collectors[extra](this.#session, base, withLeavingNodes(known), collect),
         clusterExtras.includes(extra) ? ofCluster : ofSeveral,
       );
-    const more = await Promise.all(asks.map(collect));
+    const more = await Promise.all(extras.map(collect));
     const world = Object.assign({ ...base }, ...more) as World;
     const leaves = filterKeys(leavingHosts(change), (name, { roles }) => name in world.hosts || roles.length === 0);
     return { world, change: withLeaving(known, leaves) };
   }
 
-  #fresh<T extends object>(key: string, ask: () => Promise<T>, source = ofSeveral): Promise<T> {
-    const known = this.#seen.get(key);
-    if (known !== undefined && this.#now() - known.at < freshness * 1000) return known.seen as Promise<T>;
-    const answer = ask();
-    const entry = { at: this.#now(), seen: answer, source };
-    this.#seen.set(key, entry);
+  #cached<T extends object>(key: string, query: () => Promise<T>, source = ofSeveral): Promise<T> {
+    const known = this.#entries.get(key);
+    if (known !== undefined && this.#now() - known.at < cacheSeconds * 1000) return known.seen as Promise<T>;
+    const result = query();
+    const entry = { at: this.#now(), seen: result, source };
+    this.#entries.set(key, entry);
     // The age of a result is counted from its arrival.
-    void answer.then(
+    void result.then(
       () => (entry.at = this.#now()),
       () => undefined,
     );
-    return answer;
+    return result;
   }
 
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
-    const now = filterKeys(leavingAs(change, "master", "etcd"), (name) => !begun.has(name));
+    const newlyLeaving = filterKeys(leavingAs(change, "master", "etcd"), (name) => !begun.has(name));
     const withNodes = withLeavingNodes(change);
     const nodes = addressesOf(leavingNodes(change));
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
-      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...now, ...nodes }),
+      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...newlyLeaving, ...nodes }),
       this.#balancers(change),
       this.#inventory(withNodes),
       this.#cluster(change),
       this.#probes.local(this.#session),
     ]);
     const known = withObservedNames({ hosts, cluster: firstCluster }, change);
-    const isNew = Object.keys(now).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
+    const isNew = Object.keys(newlyLeaving).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
     // Pods are listed by Node name, so the query is repeated if a leaving host's Node has a different name.
     const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : firstCluster, known);
     return { hosts, balancers, inventory, cluster, local };
   }
 
   /** Adds the hosts whose retirement began earlier and that the cluster still refers to. */
-  async #withLeft(change: Change, { hosts }: World, left: ClusterHosts): Promise<Pick<World, "hosts" | "archives">> {
-    const all = Object.keys(left).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(left))) };
+  async #withEarlierLeaving(
+    change: Change,
+    { hosts }: World,
+    referenced: ClusterHosts,
+  ): Promise<Pick<World, "hosts" | "archives">> {
+    const all =
+      Object.keys(referenced).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(referenced))) };
     return { hosts: all, archives: await this.#archives(change, all) };
   }
 
   /** Reads the archived CAs of the leaving hosts that are unreachable. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
     const gone = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
-    return awaitValues(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
+    return mapValuesAsync(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
   }
 
   /** Collects the facts of masters, etcd hosts and leaving nodes. */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
-    return awaitValues(hosts, (address, name) =>
-      this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), { of: "member", host: name }),
+    return mapValuesAsync(hosts, (address, name) =>
+      this.#cached(`master ${name} ${address}`, () => this.#master(name, address), { of: "member", host: name }),
     );
   }
 
   async #master(name: string, address: string): Promise<MasterFacts | Unreachable> {
     const { directory } = this.#session.settings.backup;
-    const askedAt = this.#now();
+    const queriedAt = this.#now();
     const dead = this.#gone.get(name);
-    if (dead !== undefined && askedAt - dead.at < goneFreshness * 1000) return dead.facts;
+    if (dead !== undefined && queriedAt - dead.at < goneCacheSeconds * 1000) return dead.facts;
     const facts = await this.#probes.master(this.#session.host(name, address), directory);
     const { acknowledge } = this.#session.settings;
     if (!isReachable(facts) && [`host-gone:${name}`, memberDownRisk(name)].some((risk) => acknowledge.includes(risk)))
       this.#gone.set(name, { at: this.#now(), facts });
-    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, askedAt, this.#now()) : undefined;
+    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, queriedAt, this.#now()) : undefined;
     return isReachable(facts) && ahead ? { ...facts, identity: { ...facts.identity, ahead } } : facts;
   }
 
   #balancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
-    return awaitValues(haproxiesIn(this.#session.settings), (entry, name) =>
-      askAtApiPort(entry, change, (api) => {
+    return mapValuesAsync(haproxiesIn(this.#session.settings), (entry, name) =>
+      probeBalancerApi(entry, change, (api) => {
         const probe = balancerProbeOptions(entry, change, api);
-        const ask = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
-        return this.#fresh(`${name} ${JSON.stringify(probe)}`, ask, { of: "balancer", host: name });
+        const query = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
+        return this.#cached(`${name} ${JSON.stringify(probe)}`, query, { of: "balancer", host: name });
       }),
     );
   }
@@ -243,58 +253,61 @@ export class FactCache {
    */
   async #nodesFor(
     change: Change,
-    asks: readonly ExtraFacts[],
+    extras: readonly ExtraFacts[],
     observed: Promise<Omit<World, "nodes">>,
   ): Promise<World["nodes"]> {
-    const matter =
-      asks.includes("allNodes") ||
-      asks.includes("undeclared") ||
+    const areNeeded =
+      extras.includes("allNodes") ||
+      extras.includes("undeclared") ||
       !hasNoOperations(change) ||
       (!noHostEverLeft(change) && usesFlannel(await observed));
-    if (!matter) return {};
+    if (!areNeeded) return {};
     // The same command searches for the leaving hosts, so it needs the names that those hosts report.
     const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
     const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
-    return this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness, retiring);
+    return this.#nodes(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, retiring);
   }
 
   /** Queries of the nodes are queued, so that each can reuse the facts of the previous one. */
-  #nodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
-    const looked = this.#lookAtNodes.then(() => this.#askNodes(within, retiring));
-    this.#lookAtNodes = looked;
-    return looked;
+  #nodes(maxAgeSeconds: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
+    const queued = this.#nodeQueue.then(() => this.#probeNodes(maxAgeSeconds, retiring));
+    this.#nodeQueue = queued;
+    return queued;
   }
 
-  async #askNodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
-    const since = this.#now() - within * 1000;
+  async #probeNodes(maxAgeSeconds: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
+    const since = this.#now() - maxAgeSeconds * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
-    const old = hosts.filter(([name]) => (this.#nodesSeen.get(name)?.at ?? -Infinity) <= since);
-    await runConcurrently(old, nodesAtOnce, async ([name, { address }]) => {
+    const expired = hosts.filter(([name]) => (this.#nodeEntries.get(name)?.at ?? -Infinity) <= since);
+    await runConcurrently(expired, maxParallelNodes, async ([name, { address }]) => {
       const at = this.#now();
       const host = this.#session.host(name, address);
       const facts = await (retiring.length === 0 ? this.#probes.node(host) : this.#probes.searchedNode(host, retiring));
-      this.#nodesSeen.set(name, { at, facts });
+      this.#nodeEntries.set(name, { at, facts });
     });
     return Object.fromEntries(
-      hosts.map(([name]) => [name, this.#nodesSeen.get(name)?.facts ?? { unreachable: "it was not looked at" }]),
+      hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? { unreachable: "it was not looked at" }]),
     );
   }
 
   #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
     const { host = thisMachine.name } = this.#session.settings.inventory;
-    return this.#fresh(`inventory ${hostsAsKey(change)}`, () => this.#askInventory(change), { of: "inventory", host });
+    return this.#cached(`inventory ${hostsAsKey(change)}`, () => this.#probeInventory(change), {
+      of: "inventory",
+      host,
+    });
   }
 
-  async #askInventory(change: Change): Promise<InventoryFacts | Unreachable> {
+  async #probeInventory(change: Change): Promise<InventoryFacts | Unreachable> {
     const { path, host, address } = this.#session.settings.inventory;
     const location = path === undefined ? orUnreachable(defaultInventory) : { path };
     if ("unreachable" in location) return location;
-    const there = host === undefined ? resolve(expandHome(location.path)) : location.path;
+    const fullPath = host === undefined ? resolve(expandHome(location.path)) : location.path;
     const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
-    const words = [...undeclaredLeaving(change), ...Object.keys(returningMasters(change))].map(
+    const patterns = [...undeclaredLeaving(change), ...Object.keys(returningMasters(change))].map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
-    const facts = await this.#probes.inventory(machine, there, words.join("|"), this.#texts);
+    const facts = await this.#probes.inventory(machine, fullPath, patterns.join("|"), this.#texts);
     if ("unreachable" in facts) return facts;
     this.#texts = facts.texts;
     const complete =
@@ -303,11 +316,11 @@ export class FactCache {
   }
 
   #cluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    return this.#fresh(`cluster ${hostsAsKey(change)}`, () => this.#askCluster(change), ofCluster);
+    return this.#cached(`cluster ${hostsAsKey(change)}`, () => this.#probeCluster(change), ofCluster);
   }
 
   /** Tries the remaining masters in order, until one returns complete facts. */
-  async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
+  async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
     const staying = stayingAs(change, "master");
@@ -331,9 +344,9 @@ const hostsAsKey = (change: Change): string =>
     leavingNodes(change),
   ]);
 
-function orUnreachable<T extends object>(ask: () => T): T | Unreachable {
+function orUnreachable<T extends object>(query: () => T): T | Unreachable {
   try {
-    return ask();
+    return query();
   } catch (error) {
     return { unreachable: messageOf(error) };
   }

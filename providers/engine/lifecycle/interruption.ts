@@ -7,28 +7,28 @@ export class Interrupted extends Error {
 }
 
 export class Interruption {
-  #isAsked = false;
+  #isCancelled = false;
 
-  readonly #stopped: () => void;
+  readonly #onStop: () => void;
 
   /**
    * @param onCancel called once when Pulumi cancels, which it does after Ctrl-C and also at the end of a run
    * @param onStop called when the interruption prevents a step from starting
    */
-  constructor(heard: () => void, stopped: () => void) {
-    this.#stopped = stopped;
+  constructor(onCancel: () => void, onStop: () => void) {
+    this.#onStop = onStop;
     if (engineAddress() === undefined) return;
     void onCancelRequest(() => {
-      if (this.#isAsked) return;
-      this.#isAsked = true;
-      heard();
+      if (this.#isCancelled) return;
+      this.#isCancelled = true;
+      onCancel();
     });
   }
 
   /** Called before each step. @throws Interrupted if the run was cancelled */
   require(): void {
-    if (!this.#isAsked) return;
-    this.#stopped();
+    if (!this.#isCancelled) return;
+    this.#onStop();
     throw new Interrupted("interrupted: the step in hand was finished, and no other was begun");
   }
 }

@@ -37,16 +37,16 @@ import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
 import { pluralize } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
-import { driftOfStep, renderSteps, stepLabel } from "../pages/steps.ts";
-import { carryOutOrReadBack } from "./apply-read-back.ts";
-import { type PlannedSteps, type StepProgress, clusterAfterFailure, isSkipped } from "./apply-steps.ts";
+import { describeStepDrift, renderSteps, stepLabel } from "../pages/steps.ts";
+import { applyPlanWithReadBack } from "./apply-read-back.ts";
+import { type PlannedSteps, type StepProgress, describeClusterAfterFailure, isSkipped } from "./apply-steps.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
-import { allBefore, waitingOrder } from "./declared-resources.ts";
+import { allDependenciesOf, resourceDependencies } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
   type RetirementSteps,
   addToRetirements,
-  commandsSent,
+  describeCommandsSent,
   failureForEngine,
   hostsLeftBehind,
   hostsRetiredBy,
@@ -54,16 +54,16 @@ import {
   pendingSteps,
   plannedFileHashes,
   refusalOfUnshownEdit,
-  stepsInHand,
+  describeRunningSteps,
 } from "./outcome.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { ResourceKind } from "./resource-definition.ts";
-import { ledgerForResource, ledgerWithoutDecision, storedLedger, unseenOperations } from "./resource-ledger.ts";
+import { ledgerForResource, ledgerWithoutDecision, storedLedger, unprocessedOperations } from "./resource-ledger.ts";
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
 
 /** How long Preflight and the summary wait for a temporary problem to clear. */
-const secondsToPass = 60;
+const maxWaitSeconds = 60;
 
 const onlyForPlans: readonly ExtraFacts[] = ["ansible", "sdn"];
 
@@ -71,7 +71,7 @@ export class Lifecycle {
   readonly #kind: ResourceKind;
   readonly #session: () => Session;
   /** The progress prefix of the running step, such as `2/3 `. */
-  #inHand = "";
+  #stepPrefix = "";
   constructor(kind: ResourceKind, session: () => Session) {
     this.#kind = kind;
     this.#session = session;
@@ -85,15 +85,15 @@ export class Lifecycle {
     return resourceLabel(this.#kind, inputs);
   }
 
-  #now(inputs: Inputs, text: string): void {
+  #showProgress(inputs: Inputs, text: string): void {
     this.#pages.log.now(urnOf(inputs), this.#label(inputs), text);
   }
 
   /** Shows progress within a step, on a terminal or with `--diff`. */
-  #within(inputs: Inputs, text: string): void {
+  #showDetail(inputs: Inputs, text: string): void {
     const { log } = this.#pages;
-    if (log.showsAll) this.#now(inputs, text);
-    else if (log.command.terminal) this.#now(inputs, `${this.#inHand}${text.trim()}`);
+    if (log.showsAll) this.#showProgress(inputs, text);
+    else if (log.command.terminal) this.#showProgress(inputs, `${this.#stepPrefix}${text.trim()}`);
   }
 
   get #isLast(): boolean {
@@ -104,8 +104,8 @@ export class Lifecycle {
   /** Makes and shows the plan without changing anything. A refusal is returned as a check failure. */
   async check(olds: Inputs, { preview, ...news }: Inputs): Promise<pulumi.dynamic.CheckResult> {
     const kind = this.#kind;
-    const wrong = Object.entries(asStringMap(news[kind.list])).filter(([, value]) => typeof value !== "string");
-    if (wrong.length > 0 || Object.prototype.toString.call(news[kind.list]) !== "[object Object]")
+    const invalid = Object.entries(asStringMap(news[kind.list])).filter(([, value]) => typeof value !== "string");
+    if (invalid.length > 0 || Object.prototype.toString.call(news[kind.list]) !== "[object Object]")
       return {
         inputs: news,
         failures: [{ property: kind.list, reason: `${kind.list} must be a map of host name to address` }],
@@ -115,7 +115,7 @@ export class Lifecycle {
     let inputs = news;
     try {
       if (kind.list in olds) session.learn(kind.sharedFacts?.(olds, session.learnt) ?? {});
-      const { ledger, world, change, judgement } = await this.#judged(
+      const { ledger, world, change, judgement } = await this.#collectAndCheck(
         () => this.#ledgerToCheck(olds, news),
         olds,
         news,
@@ -125,9 +125,13 @@ export class Lifecycle {
       const refusals = [...judgement.refusals, ...changed, ...(kind.refuses?.(change, olds, session.learnt) ?? [])];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.learn({ checked: [...session.learnt.checked, this.#label(news)] });
-      inputs = { ...news, ...this.#stored(ledger, world, change), ...kind.storedFacts?.(world, change, news, olds) };
+      inputs = {
+        ...news,
+        ...this.#ledgerInput(ledger, world, change),
+        ...kind.storedFacts?.(world, change, news, olds),
+      };
       session.learn(kind.sharedFacts?.(inputs, session.learnt) ?? {});
-      if (this.#isLast && hasUnrecordedEnd(ledger) && !this.#isDue(olds, inputs)) inputs["due"] = ["record the end"];
+      if (this.#isLast && hasOpenArrival(ledger) && !this.#isDue(olds, inputs)) inputs["due"] = ["record the end"];
       const isDue = kind.always !== true || "due" in inputs || this.#isDue(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
       this.#pages.planned(kind, this.#label(news), steps, isDue);
@@ -143,10 +147,10 @@ export class Lifecycle {
         const before = this.#hostsBefore(olds, inputs);
         if (preview === true) {
           const refusal = await this.#pages.showPlan(world, change, before, [
-            ...waitingOrder(session.chain, session.settings).keys(),
+            ...resourceDependencies(session.chain, session.settings).keys(),
           ]);
           if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
-        } else if (!this.differs(olds, inputs)) await this.#showEnd(this.#changeOf(ledger, news), olds, inputs);
+        } else if (!this.differs(olds, inputs)) await this.#showSummary(this.#changeOf(ledger, news), olds, inputs);
       }
       const files = plannedFileHashes(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
@@ -157,21 +161,21 @@ export class Lifecycle {
   }
 
   /** Controllers, endpoints and health checks lag behind an API restart, so new faults get some time to clear. */
-  async #showEnd(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
+  async #showSummary(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
     if (!this.#pages.hasEnd) return;
     const session = this.#session();
     const { clock } = session.driver;
-    const end = clock.now() + secondsToPass * 1000;
+    const deadline = clock.now() + maxWaitSeconds * 1000;
     for (;;) {
       // A step on one master may have stopped the controllers of another.
       session.forget();
       const { world, change } = await session.look(wanted, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
-      if (fault === undefined || clock.now() >= end) {
+      if (fault === undefined || clock.now() >= deadline) {
         const known = withoutForeignMachines(world, change, session.learnt.known);
         return this.#pages.showEnd(known, change, this.#hostsBefore(olds, news));
       }
-      this.#now(news, `waiting up to ${secondsToPass} s: ${fault.problem}`);
+      this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${fault.problem}`);
       await clock.sleep(3);
     }
   }
@@ -191,12 +195,12 @@ export class Lifecycle {
   }
 
   /** Returns the ledger as an input, with the observed facts added. Preflight shares it with later resources. */
-  #stored(checked: Ledger, world: World, change: Change): Inputs {
+  #ledgerInput(checked: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
     const { decision } = session.learnt;
-    const bound = decision && this.#kind.recordObserved?.(world, change, decision);
-    const ledger = withNamesOf(bound ?? checked, change);
-    if (bound) session.learn({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
+    const recorded = decision && this.#kind.recordObserved?.(world, change, decision);
+    const ledger = withNamesOf(recorded ?? checked, change);
+    if (recorded) session.learn({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
     return Object.keys(ledger.hosts).length === 0 ? {} : { ledger };
   }
 
@@ -212,7 +216,7 @@ export class Lifecycle {
   }
 
   /** If another machine has a leaving host's address, that host counts as unreachable. */
-  async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
+  async #collectFacts(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
     const { world, change } = await session.look(wanted, undefined, [...(this.#kind.extraFacts ?? []), ...more]);
     const { known, lines } = session.learnt;
@@ -220,8 +224,8 @@ export class Lifecycle {
   }
 
   /** Collects facts and runs the checks. Retries for a while if all refusals are temporary. */
-  async #judged(
-    ask: () => Ledger | Promise<Ledger>,
+  async #collectAndCheck(
+    getLedger: () => Ledger | Promise<Ledger>,
     olds: Inputs,
     news: Inputs,
   ): Promise<{ ledger: Ledger; world: World; change: Change; judgement: PreflightResult }> {
@@ -229,22 +233,22 @@ export class Lifecycle {
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
     const more = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
     const { clock } = this.#session().driver;
-    const end = clock.now() + secondsToPass * 1000;
+    const deadline = clock.now() + maxWaitSeconds * 1000;
     for (let announced = false; ; announced = true) {
-      const ledger = await ask();
-      const { world, change } = await this.#look(this.#changeOf(ledger, news), more);
-      const judgement = this.#judgement(world, change, before);
+      const ledger = await getLedger();
+      const { world, change } = await this.#collectFacts(this.#changeOf(ledger, news), more);
+      const judgement = this.#runChecks(world, change, before);
       const refusals = [...judgement.refusals, ...judgement.passing];
-      const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && clock.now() < end;
+      const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && clock.now() < deadline;
       if (!waits) return { ledger, world, change, judgement: { ...judgement, refusals } };
       if (!announced)
-        this.#now(news, `waiting up to ${secondsToPass} s: ${refusalTexts(judgement.passing).join("; ")}`);
+        this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${refusalTexts(judgement.passing).join("; ")}`);
       await clock.sleep(2);
       this.#session().forget();
     }
   }
 
-  #judgement(world: World, change: Change, before: HostAddresses | undefined): PreflightResult {
+  #runChecks(world: World, change: Change, before: HostAddresses | undefined): PreflightResult {
     const kind = this.#kind;
     const nothing: PreflightResult = { refusals: [], passing: [], notes: [] };
     if (kind.checkChange === undefined) return nothing;
@@ -252,8 +256,8 @@ export class Lifecycle {
     const { refusals, over, remarks } = decision;
     // The checks are skipped, because their refusals could be about the wrong host.
     if (refusals.length > 0) return { ...nothing, refusals };
-    const judged = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
-    return mergeCheckResults([remarks, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
+    const checked = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
+    return mergeCheckResults([remarks, checked, { notes: Object.values(over).filter((reason) => reason !== "") }]);
   }
 
   /** Checks whether the inputs alone require an update. `differs` also considers pending steps. */
@@ -264,18 +268,18 @@ export class Lifecycle {
   #changed(olds: Inputs, news: Inputs): boolean {
     const kind = this.#kind;
     const isOther = (key: string): boolean => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]);
-    return [kind.list, ...(kind.updateOn ?? [])].some(isOther) || this.#unseen(olds, news).length > 0;
+    return [kind.list, ...(kind.updateOn ?? [])].some(isOther) || this.#unprocessed(olds, news).length > 0;
   }
 
-  #unseen(olds: Inputs, news: Inputs): ListedOperation[] {
-    return unseenOperations(this.#kind, storedLedger(this.#kind, news), olds);
+  #unprocessed(olds: Inputs, news: Inputs): ListedOperation[] {
+    return unprocessedOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
   /** Returns the hosts of the last update, plus retiring masters that this resource has never had as inputs. */
   #hostsBefore(olds: Inputs, news: Inputs): HostAddresses | undefined {
     const { list } = this.#kind;
     if (!(list in olds)) return undefined;
-    const retired = this.#unseen(olds, news).flatMap(({ name, role, operation }) =>
+    const retired = this.#unprocessed(olds, news).flatMap(({ name, role, operation }) =>
       role === "master" && operation.direction === "out" ? [[name, operation.address] as const] : [],
     );
     return { ...Object.fromEntries(retired), ...addressesOfInput(olds[list]) };
@@ -283,11 +287,11 @@ export class Lifecycle {
 
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = asStringList(olds["pending"]);
-    const [before, now] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
+    const [before, current] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
     // The pending steps of a reversed operation will never be run.
-    const isReversed = openReturnsIn(now).length > 0 || hasReplacedOperation(before, now);
+    const isReversed = openReturnsIn(current).length > 0 || hasReplacedOperation(before, current);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
-    this.#showNotes(asStringList(olds["notes"]), now);
+    this.#showNotes(asStringList(olds["notes"]), current);
     return this.#changed(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
   }
 
@@ -299,23 +303,23 @@ export class Lifecycle {
     if (!this.#session().learnt.checked.includes(this.#label(news))) return false;
     const isUpdated = this.differs(olds, news);
     if (isUpdated && !this.#pages.previews) return false;
-    const [last, now] = [storedLedger(kind, olds), storedLedger(kind, news)];
-    const { world, change } = await this.#look(this.#changeOf(now, news));
+    const [last, current] = [storedLedger(kind, olds), storedLedger(kind, news)];
+    const { world, change } = await this.#collectFacts(this.#changeOf(current, news));
     const before = hasNoOperations(change)
       ? change
       : withObservedNames(world, this.#changeOf(withoutOpenOperations(last), olds));
     const notes = this.#pages.previews ? undefinedIfRefused(() => kind.notes?.(world, before, olds)) : [];
-    this.#showNotes(notes ?? [], now);
+    this.#showNotes(notes ?? [], current);
     const renews = kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
     if (!renews || isUpdated || !hasNoOperations(change) || unreachableIn(world).length > 0) return false;
-    const facts = Object.entries(await this.#facts(world, change, news, olds));
+    const facts = Object.entries(await this.#liveOutputs(world, change, news, olds));
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
   }
 
   /** Notes about a returning master are hidden, because the return restores what its machine has lost. */
   #showNotes(notes: readonly string[], ledger: Ledger): void {
-    const back = openReturnsIn(ledger);
-    for (const note of notes) if (!back.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
+    const returned = openReturnsIn(ledger);
+    for (const note of notes) if (!returned.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
   }
 
   /** Collects facts, plans, applies and verifies. Work that is already done is not repeated. */
@@ -328,22 +332,22 @@ export class Lifecycle {
     const wanted = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
     // Finished returns count too, because a killed run may have finished one before this resource was updated.
-    const back = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
-    const record = filterKeys(earlier, (name) => !back.includes(name));
+    const returned = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
+    const record = filterKeys(earlier, (name) => !returned.includes(name));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
-      const { world, change, judgement } = await this.#judged(() => ledger, olds, news);
+      const { world, change, judgement } = await this.#collectAndCheck(() => ledger, olds, news);
       if (judgement.refusals.length > 0)
         throw Refusal.ofAll("change-refused", judgement.refusals, "refused, nothing was touched: ");
       steps = this.#plan(world, change, news);
-      if (steps.length > 0) requireWholeRun(session, this.#label(news));
-      const context = { session, change, learnt: session.learnt, say: (text: string) => this.#within(news, text) };
+      if (steps.length > 0) refuseSkippedResources(session, this.#label(news));
+      const context = { session, change, learnt: session.learnt, say: (text: string) => this.#showDetail(news, text) };
       const begin = (text: string, step?: Step) => {
         if (step !== undefined) this.#pages.begins(step);
-        this.#inHand = /^\d+\/\d+ /.exec(text)?.[0] ?? "";
-        this.#now(news, text);
+        this.#stepPrefix = /^\d+\/\d+ /.exec(text)?.[0] ?? "";
+        this.#showProgress(news, text);
       };
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
       this.#pages.begun();
@@ -351,20 +355,20 @@ export class Lifecycle {
         addToRetirements(record, kind, hostsRetiredBy(kind, step, wanted), step, took);
         this.#pages.done(this.#label(news), step);
       };
-      const look = async () => {
+      const replan = async () => {
         session.forget();
-        const now = await this.#look(wanted);
-        return { ...now, due: this.#plan(now.world, now.change, news) };
+        const current = await this.#collectFacts(wanted);
+        return { ...current, due: this.#plan(current.world, current.change, news) };
       };
       for (let left: readonly Step[] | undefined = steps; left !== undefined;) {
         const plan: PlannedSteps = { resource: kind.type, steps: left, refused, begin, note };
-        left = await carryOutOrReadBack(context, plan, progress, kind.always === true ? undefined : look);
+        left = await applyPlanWithReadBack(context, plan, progress, kind.always === true ? undefined : replan);
         steps = [
           ...steps.filter((step) => progress.done.has(step)),
           ...(left ?? steps.filter((step) => !progress.done.has(step))),
         ];
       }
-      const after = await this.#look(wanted);
+      const after = await this.#collectFacts(wanted);
       const due = kind.always === true ? [] : this.#plan(after.world, after.change, news);
       const undone = due.filter((step) => !isSkipped(step, progress));
       const failed = undone.filter((step) => step.apart !== true);
@@ -373,35 +377,35 @@ export class Lifecycle {
           `the steps were carried out and the hosts still show undone: ${failed.map(stepLabel).join("; ")}`,
         );
       const isDue = !hasNoOperations(wanted) && this.#isDue(olds, news);
-      const unanswered = Object.entries(kind.unreachableHosts?.(after.world) ?? {}).filter(
+      const unreachable = Object.entries(kind.unreachableHosts?.(after.world) ?? {}).filter(
         ([host]) => isDue || host in asStringMap(olds["left"]),
       );
-      const left = hostsLeftBehind(unanswered, undone, progress.left);
+      const left = hostsLeftBehind(unreachable, undone, progress.left);
       const notDone = steps.filter((step) => step.host in left && !progress.done.has(step));
       if (progress.done.size > 0)
-        this.#within(
+        this.#showDetail(
           news,
           this.#pages.log.showsAll
-            ? `proved; ${commandsSent(steps, before, session.connections)}`
+            ? `proved; ${describeCommandsSent(steps, before, session.connections)}`
             : `${pluralize(progress.done.size, "step")} done and proved`,
         );
-      for (const [host, why] of Object.entries(left)) {
-        this.#now(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${why}`);
-        this.#pages.leftBehind(host, why);
+      for (const [host, reason] of Object.entries(left)) {
+        this.#showProgress(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${reason}`);
+        this.#pages.leftBehind(host, reason);
         session.learn({ hasLeftBehind: true });
-        session.record.leftBehind(kind.type, host, why);
+        session.record.leftBehind(kind.type, host, reason);
       }
       session.record.ended(kind.type);
       if (this.#isLast) {
         for (const { step, record: result } of progress.records) this.#pages.reported(step, result);
-        await this.#showEnd(wanted, olds, news);
+        await this.#showSummary(wanted, olds, news);
       }
       const at = new Date(session.driver.clock.now()).toISOString();
       for (const retirement of Object.values(record)) retirement.at ||= at;
       return {
         ...keptOutputs(kind, news, olds),
-        ...(await this.#facts(after.world, after.change, news, olds)),
-        ...kind.remember?.(progress.records, olds, back),
+        ...(await this.#liveOutputs(after.world, after.change, news, olds)),
+        ...kind.remember?.(progress.records, olds, returned),
         ...(kind.unreachableHosts === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
         record,
@@ -410,13 +414,15 @@ export class Lifecycle {
     } catch (error) {
       session.record.ended(kind.type, error);
       const left = steps.filter((step) => !progress.done.has(step));
-      const now =
-        progress.begun.size === 0 || error instanceof Interrupted ? "" : await clusterAfterFailure(session, wanted);
+      const current =
+        progress.begun.size === 0 || error instanceof Interrupted
+          ? ""
+          : await describeClusterAfterFailure(session, wanted);
       const manual = error instanceof Refusal ? `\n\n${manualLineOf(error)}` : "";
-      const message = `${messageOf(error)}${stepsInHand(left, progress.begun)}${now}${manual}`;
+      const message = `${messageOf(error)}${describeRunningSteps(left, progress.begun)}${current}${manual}`;
       // The report, and resources that retire nodes, must run again even if the operation is done by the next run.
       const isNodeMissed =
-        kind.retiresNodes === "until done" && this.#unseen(olds, news).some(({ role }) => role === "node");
+        kind.retiresNodes === "until done" && this.#unprocessed(olds, news).some(({ role }) => role === "node");
       const keepsInputs = this.#isLast || isNodeMissed;
       throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record, keepsInputs });
     } finally {
@@ -425,16 +431,16 @@ export class Lifecycle {
   }
 
   /** After an error, the outputs keep their last values. A bug here is reported, but must not stop a retirement. */
-  async #facts(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
+  async #liveOutputs(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
       return { ...this.#kind.liveOutputs?.(world, change, inputs, before) };
     } catch (error) {
-      if (!(error instanceof Refusal)) await this.#tellFault(inputs, error);
+      if (!(error instanceof Refusal)) await this.#reportBug(inputs, error);
       return {};
     }
   }
 
-  async #tellFault(inputs: Inputs, error: unknown): Promise<void> {
+  async #reportBug(inputs: Inputs, error: unknown): Promise<void> {
     await this.#pages.log.page(
       `${this.#label(inputs)}: its outputs are those of before, by a fault of this program (please report it): ${messageOf(error)}`,
     );
@@ -454,36 +460,36 @@ export class Lifecycle {
       if (this.#pages.log.command.plansDrift) return withPending([]);
       // Retired hosts stay in the ledger, but nothing is planned for them.
       const wanted = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
-      const asks =
+      const extras =
         kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
-      const { world, change } = await session.look(wanted, undefined, asks);
+      const { world, change } = await session.look(wanted, undefined, extras);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const notes = kind.notes?.(world, change, props) ?? [];
-      for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
+      for (const drift of [...lost, ...steps.map(describeStepDrift), ...notes])
         this.#pages.changed(this.#label(props), `drift: ${drift}`);
-      for (const [host, why] of Object.entries(asStringMap(props["left"])))
-        this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${why}`);
+      for (const [host, reason] of Object.entries(asStringMap(props["left"])))
+        this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${reason}`);
       if (this.#isLast) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);
-      const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props, props);
-      const carried = kind.storedFacts?.(world, change, props, props) ?? {};
+      const facts = unreachable.length > 0 ? {} : await this.#liveOutputs(world, change, props, props);
+      const storedFacts = kind.storedFacts?.(world, change, props, props) ?? {};
       return {
         ...withPending(steps.map(stepLabel)),
         ...facts,
-        ...carried,
+        ...storedFacts,
         ...(notes.length > 0 && { notes }),
         unreachable,
       };
     } catch (error) {
       // Reporting the bug fails too if there is no session.
-      if (!(error instanceof Refusal)) await this.#tellFault(props, error).catch(() => undefined);
+      if (!(error instanceof Refusal)) await this.#reportBug(props, error).catch(() => undefined);
       return { ...props, unreachable: [messageOf(error)] };
     }
   }
 }
 
 /** An operation that may start services must not stay open after the run that finishes it. */
-const hasUnrecordedEnd = (ledger: Ledger): boolean =>
+const hasOpenArrival = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
     ({ operation }) => operation.state === "open" && operation.direction === "in" && !forbidsStarts(operation),
   );
@@ -498,8 +504,8 @@ const unreachableIn = ({ hosts, balancers }: World): string[] =>
     "unreachable" in facts ? [`${name}: ${facts.unreachable}`] : [],
   );
 
-function hasReplacedOperation(before: Ledger, now: Ledger): boolean {
-  const ids = new Set(listOperations(now).map(({ operation }) => operation.id));
+function hasReplacedOperation(before: Ledger, current: Ledger): boolean {
+  const ids = new Set(listOperations(current).map(({ operation }) => operation.id));
   return listOperations(before).some(({ operation }) => operation.state === "open" && !ids.has(operation.id));
 }
 
@@ -530,9 +536,9 @@ const urnOf = ({ urn }: Inputs): string | undefined => (typeof urn === "string" 
 const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 
 /** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
-export function requireWholeRun(session: Session, label: string): void {
+export function refuseSkippedResources(session: Session, label: string): void {
   if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
-  const missing = allBefore(session.chain, session.settings, label).filter(
+  const missing = allDependenciesOf(session.chain, session.settings, label).filter(
     (earlier) => !session.learnt.checked.includes(earlier),
   );
   if (missing.length > 0)

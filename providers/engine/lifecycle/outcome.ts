@@ -12,13 +12,13 @@ import { editsOfStep, stepLabel } from "../pages/steps.ts";
 import type { ResourceKind, StepRecord } from "./resource-definition.ts";
 
 /** With more hosts than this, only the total number of commands is shown. */
-const mostNamed = 20;
+const maxListedHosts = 20;
 
 /** The inputs that `check` adds, in this release or an earlier one. */
 export const checkedKeys: readonly string[] = ["ledger", "due", "files", ...olderKeys];
 
 /** Outputs that every update overwrites. */
-const renewedKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
+const overwrittenKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
 
 /** The time and the completed steps of each host's retirement. */
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
@@ -29,12 +29,12 @@ export const keptOutputs = (
   news: Inputs,
   olds: Outputs,
 ): Outputs => ({
-  ...filterKeys(olds, (key) => !renewedKeys.has(key) && !updateOn.includes(key)),
+  ...filterKeys(olds, (key) => !overwrittenKeys.has(key) && !updateOn.includes(key)),
   ...news,
 });
 
 /** Describes how many commands were sent to the hosts of these steps since `before`. */
-export function commandsSent(
+export function describeCommandsSent(
   steps: readonly Step[],
   before: ReadonlyMap<string, number>,
   { stats, sentTo }: { stats: { connections: number; commands: number }; sentTo: ReadonlyMap<string, number> },
@@ -42,11 +42,11 @@ export function commandsSent(
   const sent = [...new Set(steps.map(({ host }) => host))].map(
     (host) => [host, (sentTo.get(host) ?? 0) - (before.get(host) ?? 0)] as const,
   );
-  const each =
-    sent.length > mostNamed
+  const counts =
+    sent.length > maxListedHosts
       ? `${sumOf(sent, ([, n]) => n)} on ${sent.length} hosts`
       : sent.map(([host, n]) => `${host} ${n}`).join(", ");
-  return `commands: ${each}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
+  return `commands: ${counts}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
 /** Returns the leaving hosts to whose retirement a step belongs. A step about a node belongs only to that node. */
@@ -74,7 +74,7 @@ export function addToRetirements(
     });
 }
 
-interface StoppedRun {
+interface FailedUpdate {
   readonly news: Inputs;
   readonly olds: Outputs;
   readonly left: readonly Step[];
@@ -88,7 +88,7 @@ interface StoppedRun {
 export function failureForEngine(
   kind: ResourceKind,
   text: string,
-  { news, olds, left, records, record, keepsInputs }: StoppedRun,
+  { news, olds, left, records, record, keepsInputs }: FailedUpdate,
 ): Error {
   const message = escapeControls(text, true);
   // A failed create stores no resource, so the next run creates it again.
@@ -107,7 +107,7 @@ export function failureForEngine(
 }
 
 /** Describes the steps that were running at the time of a failure, and for how long. */
-export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
+export function describeRunningSteps(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
   const at = left.flatMap((step) => {
     const since = begun.get(step);
     return since === undefined || step.apart === true || step.wave !== undefined
@@ -119,13 +119,13 @@ export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, numb
 
 /** Returns the hosts that were left for the next run, each with a one-line reason. */
 export function hostsLeftBehind(
-  unanswered: readonly (readonly [string, string])[],
+  unreachable: readonly (readonly [string, string])[],
   undone: readonly Step[],
   failed: ReadonlyMap<string, string>,
 ): Record<string, string> {
   const shown = undone.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
-  const all = Object.fromEntries([...unanswered, ...shown, ...failed]);
-  return Object.fromEntries(Object.entries(all).map(([host, why]) => [host, firstLineOfReason(why)]));
+  const all = Object.fromEntries([...unreachable, ...shown, ...failed]);
+  return Object.fromEntries(Object.entries(all).map(([host, reason]) => [host, firstLineOfReason(reason)]));
 }
 
 const firstLineOfReason = (text: string): string => escapeControls(withoutQuotedOutput(text).replace(/\n[^]*/, ""));
@@ -141,7 +141,7 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
 export function plannedFileHashes(steps: readonly Step[]): Record<string, string> {
   const edits = steps.flatMap((step) => editsOfStep(step).map(({ before }) => ({ host: step.host, ...before })));
   const byFile = groupBy(edits, ({ host, path }) => `${host}:${path}`);
-  return Object.fromEntries([...byFile].map(([file, some]) => [file, some.map(({ sha256 }) => sha256).join(" ")]));
+  return Object.fromEntries([...byFile].map(([file, group]) => [file, group.map(({ sha256 }) => sha256).join(" ")]));
 }
 
 /** Refuses an edit that `check` did not show, or whose file has changed since. */

@@ -10,18 +10,18 @@ import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { Credential } from "../../cluster/credentials/table.ts";
 import type { MemberAddress, MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import type { BalancerProbe } from "../../cluster/haproxy/probe.ts";
+import type { BalancerProbeOptions } from "../../cluster/haproxy/probe.ts";
 import type { CertificateList, PendingRequests } from "../../cluster/host/certificates.ts";
-import type { MachineAnswer } from "../../cluster/host/collect.ts";
+import type { MachineProbeResult } from "../../cluster/host/collect.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
 import type { KeptFile } from "../../cluster/host/kept-copies.ts";
-import type { AnsibleAnswer, AnsibleCheck } from "../../cluster/inventory/ansible-check.ts";
+import type { AnsibleVerdict, AnsibleCheck } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
 import type { HostLeftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { ProfileFacts, ProfileQuery } from "../../cluster/master/profile.ts";
-import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../../cluster/master/return-facts.ts";
+import type { ArchivedCredentials, KeptTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -44,17 +44,17 @@ export interface HostProbes {
   /** Probes a master, an etcd host, or a node that is being retired. */
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
-  /** Combines `node` and `hostLeftovers` in one command. */
+  /** Combines `node` and `parseHostLeftovers` in one command. */
   searchedNode(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<SearchedNode | Unreachable>;
   /** @param api set if `probe.api` is neither the configured endpoint nor the default one */
-  balancer(host: RemoteHost, probe: BalancerProbe, api?: string): Promise<BalancerFacts | Unreachable>;
+  balancer(host: RemoteHost, probe: BalancerProbeOptions, api?: string): Promise<BalancerFacts | Unreachable>;
   /** Reads the newest copy that an earlier run kept of each of these files. */
   keptBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]>;
   /** Reads the copies that earlier runs kept of these files, if they match `pattern`. */
   keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
   /** Finds the files that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
-  machine(host: RemoteHost): Promise<MachineAnswer>;
+  machine(host: RemoteHost): Promise<MachineProbeResult>;
   credentials(host: RemoteHost, table: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Finds the credentials that a retired master lacks, and the archive that has them. */
@@ -69,18 +69,18 @@ export interface HostProbes {
     host: RemoteHost,
     facts: MasterFacts,
     peers: readonly RemoteHost[],
-  ): Promise<MachineSeen>;
+  ): Promise<NewMachineFacts>;
   /** Collects the properties by which a master is compared with the other masters. */
   profile(context: ProbeContext, host: RemoteHost, query: ProfileQuery): Promise<ProfileFacts | Unknown>;
-  hostCertificates(host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown>;
+  hostCertificates(host: RemoteHost, extraPaths: readonly string[]): Promise<CertificateList | Unknown>;
 }
 
 export interface ClusterProbes {
   /** @param nodes the hosts whose pods are listed */
   cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
-  budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<PdbFacts | Unknown>;
+  budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, withJobs: boolean): Promise<PdbFacts | Unknown>;
   /** @param capacity if undefined, the volumes are listed by a separate query */
-  storage(host: RemoteHost, room: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
+  storage(host: RemoteHost, capacity: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
   secretCertificates(host: RemoteHost): Promise<CertificateList | Unknown>;
@@ -106,7 +106,7 @@ export interface InventoryProbes {
   inventoryCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts>;
   git(facts: InventoryFacts): Promise<InventoryFacts>;
   /** Checks a planned edit with `ansible-inventory`. @throws RemoteError if the machine is unreachable */
-  ansible(machine: ScriptRunner, check: AnsibleCheck): Promise<AnsibleAnswer>;
+  ansible(machine: ScriptRunner, check: AnsibleCheck): Promise<AnsibleVerdict>;
 }
 
 /** Facts about the machine that runs pulumi, and about the backups on it. */

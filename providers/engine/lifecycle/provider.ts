@@ -3,7 +3,7 @@
  * Pulumi's diffs. The rest of the program, and the states of the first releases, use the names without the prefix.
  */
 import type * as pulumi from "@pulumi/pulumi";
-import { settingsFrom } from "../../formats/settings.ts";
+import { readSettings } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { Lifecycle } from "./lifecycle.ts";
@@ -11,13 +11,13 @@ import { checkedKeys } from "./outcome.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { type Chain, type Driver, Session } from "./session.ts";
 
-const engineProperties = ["__provider", "__defaults"];
+const pulumiProperties = ["__provider", "__defaults"];
 
 export type Properties = Record<string, unknown>;
 
 export function unhideProperties(properties: Properties): Properties {
   const entries = Object.entries(properties);
-  const isHidden = (key: string): boolean => key.startsWith("__") && !engineProperties.includes(key);
+  const isHidden = (key: string): boolean => key.startsWith("__") && !pulumiProperties.includes(key);
   return Object.fromEntries([
     ...entries.filter(([key]) => !isHidden(key)),
     ...entries.filter(([key]) => isHidden(key)).map(([key, value]) => [key.slice(2), value] as const),
@@ -25,11 +25,13 @@ export function unhideProperties(properties: Properties): Properties {
 }
 
 /** Text from a host must not look like a Pulumi colour tag, because the engine crashes on an unknown tag. */
-function withoutTags<T>(value: T): T {
+function escapeColorTags<T>(value: T): T {
   if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
-  if (Array.isArray(value)) return value.map(withoutTags) as T;
+  if (Array.isArray(value)) return value.map(escapeColorTags) as T;
   return typeof value === "object" && value !== null
-    ? (Object.fromEntries(Object.entries(value).map(([key, inner]) => [withoutTags(key), withoutTags(inner)])) as T)
+    ? (Object.fromEntries(
+        Object.entries(value).map(([key, inner]) => [escapeColorTags(key), escapeColorTags(inner)]),
+      ) as T)
     : value;
 }
 
@@ -44,18 +46,18 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
   const hidden = (properties: Outputs): Outputs =>
     hideProperties(
       Object.fromEntries(
-        Object.entries(properties).map(([key, value]) => [key, outputs.includes(key) ? withoutTags(value) : value]),
+        Object.entries(properties).map(([key, value]) => [key, outputs.includes(key) ? escapeColorTags(value) : value]),
       ),
       hiddenKeys(kind),
     );
-  const carriedOut = (news: Inputs, olds: Outputs): Promise<Outputs> =>
+  const applyUpdate = (news: Inputs, olds: Outputs): Promise<Outputs> =>
     provider.carryOut(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
       // These properties are stored in the state after a failure.
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
     });
   // Hiding a property that an earlier release stored without the prefix would show it as deleted in the diff.
-  const asBefore = (properties: Outputs, before: Outputs): Outputs =>
+  const hideAsBefore = (properties: Outputs, before: Outputs): Outputs =>
     hideProperties(
       properties,
       hiddenKeys(kind).filter((key) => !(key in before)),
@@ -65,7 +67,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       const { inputs, failures } = (await provider.check(unhideProperties(olds), unhideProperties(news))) as Checked;
       const changes = failures !== undefined || provider.differs(unhideProperties(olds), inputs);
       return {
-        inputs: changes ? asBefore(inputs, olds) : hidden(inputs),
+        inputs: changes ? hideAsBefore(inputs, olds) : hidden(inputs),
         ...(failures === undefined ? {} : { failures }),
       };
     },
@@ -77,13 +79,13 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     },
     create: async (inputs: Inputs) => ({
       id: kind.type.toLowerCase(),
-      outs: await carriedOut(inputs, {}),
+      outs: await applyUpdate(inputs, {}),
     }),
     read: async (id, props: Outputs = {}) => ({
       id,
-      props: asBefore(await provider.read(unhideProperties(props)), props),
+      props: hideAsBefore(await provider.read(unhideProperties(props)), props),
     }),
-    update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await carriedOut(news, olds) }),
+    update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await applyUpdate(news, olds) }),
     // Changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.
     delete: () => Promise.resolve(),
   } satisfies pulumi.dynamic.ResourceProvider;
@@ -100,7 +102,7 @@ export function createProviders(
   const configure = ({ config }: pulumi.dynamic.ConfigureRequest): Promise<void> => {
     session ??= new Session(
       chain,
-      settingsFrom((key) => config.get(`openshift-masters:${key}`)),
+      readSettings((key) => config.get(`openshift-masters:${key}`)),
       driver,
     );
     return Promise.resolve();
@@ -120,8 +122,8 @@ interface Checked {
 
 /** Only Preflight shows the list of masters in its diff. The other resources hide their inputs. */
 const hiddenKeys = (kind: ResourceKind): readonly string[] => [
-  ...rememberedKeys,
+  ...internalKeys,
   ...(kind.checkChange === undefined ? [kind.list, ...(kind.updateOn ?? [])] : []),
 ];
 
-const rememberedKeys = [...checkedKeys, "lines", "notes", "urn"];
+const internalKeys = [...checkedKeys, "lines", "notes", "urn"];

@@ -20,14 +20,14 @@ const strictOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
  * queries the hosts itself, which only takes longer.
  */
 export function isRefreshedPlan(
-  words: readonly string[],
+  args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
   projectFile: string,
 ): boolean {
-  const plans = words.some((word) => ["up", "update", "preview", "pre"].includes(word));
-  if (!plans || words.includes("refresh") || words.includes("destroy")) return false;
-  if (words.some((word) => strictOption.test(word)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
-  const flag = words.findLast((word) => /^(?:--refresh|-r)(?:=|$)/.test(word));
+  const plans = args.some((arg) => ["up", "update", "preview", "pre"].includes(arg));
+  if (!plans || args.includes("refresh") || args.includes("destroy")) return false;
+  if (args.some((arg) => strictOption.test(arg)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
+  const flag = args.findLast((arg) => /^(?:--refresh|-r)(?:=|$)/.test(arg));
   const value = flag === undefined ? environment["PULUMI_OPTION_REFRESH"] : (flag.split("=")[1] ?? "true");
   return value === undefined || value === "" ? alwaysRefreshes(projectFile) : /^(?:1|t|true)$/i.test(value);
 }

@@ -43,7 +43,7 @@ export interface ResourceDefinition<I = object, O = object> extends DeclaredKind
   /** Whether an `up` without changes refreshes these stack outputs. After a return, MasterReturn supplies them. */
   readonly renewsOutputs?: "always" | "until a return";
   /** Computes outputs from the steps' records. @param returned masters that are no longer retired */
-  remember?(records: readonly StepRecord[], before: Partial<O>, back?: readonly string[]): Partial<O>;
+  remember?(records: readonly StepRecord[], before: Partial<O>, returned?: readonly string[]): Partial<O>;
   /** Describes drift that `read` reports and no update repairs. */
   notes?(world: World, change: Change, stored: I & Partial<O>): string[];
 }
@@ -68,13 +68,13 @@ export interface KeepsFiles<O = object> {
 export interface StoresFacts<I = object> {
   storedFacts(world: World, change: Change, news: I, olds: Partial<I>): Partial<I>;
   /** Returns the facts from these inputs that later resources of the run need. */
-  sharedFacts(inputs: I, learnt: SharedFacts): Partial<SharedFacts>;
+  sharedFacts(inputs: I, shared: SharedFacts): Partial<SharedFacts>;
 }
 
 /** Implemented by FlannelNetwork, which works on all nodes. */
 export interface VisitsNodes<I = object> {
   /** Returns the refusals that depend only on this resource's own state. */
-  refuses(change: Change, olds: Partial<I>, learnt: SharedFacts): Refusal[];
+  refuses(change: Change, olds: Partial<I>, shared: SharedFacts): Refusal[];
   /** The nodes that could not be queried and are left for the next run, with the reason. */
   unreachableHosts(world: World): Readonly<Record<string, string>>;
 }

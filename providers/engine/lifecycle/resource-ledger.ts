@@ -18,51 +18,51 @@ export const storedLedger = ({ list }: Pick<Kind, "list">, properties: Inputs): 
   });
 
 /** Returns the operations in this ledger that concern the resource, and that it has not processed yet. */
-export function unseenOperations(kind: Kind, ledger: Ledger, olds: Inputs): ListedOperation[] {
+export function unprocessedOperations(kind: Kind, ledger: Ledger, olds: Inputs): ListedOperation[] {
   if (!(kind.list in olds)) return [];
-  const seen = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
+  const processed = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
   return listOperations(ledger).filter(({ name, role, operation }) => {
-    if (seen.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
+    if (processed.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
     // Before the ledger existed, a resource did not store retirements that happened before it was created.
     const isOldRetirement = operation.inherited === true && role === "master" && operation.direction === "out";
     return !isOldRetirement || name in addressesOfInput(olds[kind.list]);
   });
 }
 
-interface Turn {
+interface ResourceRun {
   readonly kind: Kind;
   readonly decision: Decision;
   readonly removals: readonly RemovalPlan[];
   readonly isLast: boolean;
 }
 
-function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, turn: Turn): boolean {
-  const { kind, decision, removals, isLast } = turn;
+function worksOn({ name, role, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
+  const { kind, decision, removals, isLast } = run;
   const { state, direction } = operation;
   if (state === "superseded") return false;
   // A run may be killed after it has recorded the operation as finished, but before Pulumi has stored the report.
-  if (state === "ended") return isLast && isUnseen && direction === "out";
+  if (state === "ended") return isLast && isNew && direction === "out";
   // A rejoin that was interrupted after its last edit must still be verified and recorded as finished.
-  const isUnverified = isLast && isUnseen && role === "etcd" && state === "done" && operation.inherited !== true;
+  const isUnverified = isLast && isNew && role === "etcd" && state === "done" && operation.inherited !== true;
   if (direction === "in") return state === "open" || isUnverified;
-  if (role === "node") return decision.presentNodes.includes(name) || (isUnseen && kind.retiresNodes === "until done");
-  if (role === "etcd") return state === "open" || isUnseen;
-  const footholds = decision.named[name];
+  if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
+  if (role === "etcd") return state === "open" || isNew;
+  const references = decision.named[name];
   const foothold = removals.find(({ type }) => type === kind.type)?.foothold;
-  if (foothold !== undefined) return state === "open" && (footholds?.includes(foothold) ?? true);
+  if (foothold !== undefined) return state === "open" && (references?.includes(foothold) ?? true);
   // A master that has left the cluster is only removed from files. Its backup and report are not repeated.
-  return isUnseen || (state === "open" && (kind.always !== true || footholds === undefined));
+  return isNew || (state === "open" && (kind.always !== true || references === undefined));
 }
 
 /** Copies Preflight's ledger without identities and declared nodes, and opens this resource's operations. */
-export function ledgerForResource(turn: Turn, olds: Inputs): Ledger {
-  const { ledger } = turn.decision;
-  const unseen = new Set(unseenOperations(turn.kind, ledger, olds).map(({ operation }) => operation.id));
+export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
+  const { ledger } = run.decision;
+  const newIds = new Set(unprocessedOperations(run.kind, ledger, olds).map(({ operation }) => operation.id));
   const hosts = mapValues(ledger.hosts, (record) =>
     filterKeys(record, (key) => key !== "lines" && (key !== "node" || record.operations?.node !== undefined)),
   );
   return updateOperations(withField({ ...ledger, hosts }, "identity", {}), (listed) => {
-    if (worksOn(listed, unseen.has(listed.operation.id), turn)) return { state: "open" };
+    if (worksOn(listed, newIds.has(listed.operation.id), run)) return { state: "open" };
     return listed.operation.state === "open" ? { state: "waiting" } : undefined;
   });
 }

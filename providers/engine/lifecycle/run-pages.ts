@@ -17,18 +17,18 @@ import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";
-import { standingNow } from "../pages/cluster-status.ts";
+import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import { planDocument } from "../pages/document.ts";
-import { type ClusterProof, endPage } from "../pages/end-page.ts";
+import { type ClusterVerification, renderRunSummary } from "../pages/end-page.ts";
 import type { HostReport, RetirementRecord } from "../pages/follow-up.ts";
 import {
   type Plan,
   type PlannedPart,
-  adoptedNow,
+  newlyAdoptedMasters,
   dependentsInChange,
-  leavingNow,
-  leftUndone,
-  neverAgain,
+  newlyLeavingHosts,
+  describeEarlierLeftovers,
+  goneMasterWarnings,
   outlineOf,
 } from "../pages/outline.ts";
 import { planHash } from "../pages/plan-hash.ts";
@@ -36,7 +36,7 @@ import { planPage } from "../pages/plan-page.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
-import { usualSeconds } from "./step-durations.ts";
+import { loadStepEstimator } from "./step-durations.ts";
 
 /** A resource's steps, and whether they will be run. */
 interface ShownPart extends PlannedPart {
@@ -54,18 +54,18 @@ export class RunPages {
   readonly #details: { label: string; text: string }[] = [];
   readonly #drift: string[] = [];
   readonly #notes = new Set<string>();
-  readonly #left = new Set<string>();
-  #room: readonly string[] = [];
+  readonly #followUp = new Set<string>();
+  #capacity: readonly string[] = [];
   /** The faults that Preflight found before the first step. */
   #degraded: readonly MasterFault[] = [];
   readonly #done: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: HostReport[] = [];
   readonly #troubles: string[] = [];
-  readonly #found = new Set<string>();
-  #since = 0;
+  readonly #findings = new Set<string>();
+  #startedAt = 0;
   /** The start time of each running step. */
-  readonly #inHand = new Map<Step, number>();
+  readonly #running = new Map<Step, number>();
 
   constructor(archive: string, log: RunLog = new EngineLog()) {
     this.log = log;
@@ -79,12 +79,12 @@ export class RunPages {
     for (const fault of degraded) this.detail(label, `degraded: ${formatFault(fault)}`);
     if (degraded.length > 0) this.#degraded = degraded;
     for (const line of dependents) this.detail(label, `dependent: ${line}`);
-    if (room.length > 0) this.#room = room;
+    if (room.length > 0) this.#capacity = room;
     for (const note of notes) {
       this.detail(label, `note: ${note}`);
       if (!routine.includes(note)) this.#notes.add(note);
     }
-    for (const item of left) this.#left.add(item);
+    for (const item of left) this.#followUp.add(item);
   }
 
   note(text: string): void {
@@ -139,19 +139,19 @@ export class RunPages {
   ): Promise<Refusal | undefined> {
     if (!this.log.hasEngine) return undefined;
     // Resources that run in parallel are checked in any order.
-    const inOrder = <T extends { readonly label: string }>(some: readonly T[]): T[] =>
-      some.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
+    const inOrder = <T extends { readonly label: string }>(items: readonly T[]): T[] =>
+      items.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
     const parts = inOrder(this.#parts).filter(({ due }) => due);
     const plan: Plan = {
       world,
       change,
       before,
       parts,
-      notes: [...leftUndone({ change, before, parts }), ...this.#notes],
-      left: [...this.#left],
-      room: this.#room,
+      notes: [...describeEarlierLeftovers({ change, before, parts }), ...this.#notes],
+      left: [...this.#followUp],
+      room: this.#capacity,
       degraded: this.#degraded.map(formatFault),
-      secondsOf: await usualSeconds(this.#archive),
+      secondsOf: await loadStepEstimator(this.#archive),
     };
     const planFile = process.env[planVariable];
     if (planFile !== undefined)
@@ -167,17 +167,17 @@ export class RunPages {
   }
 
   begun(): void {
-    this.#since ||= Date.now();
+    this.#startedAt ||= Date.now();
   }
   begins(step: Step): void {
-    this.#inHand.set(step, Date.now());
+    this.#running.set(step, Date.now());
   }
 
   /** After Ctrl-C, reports the running step that must finish first. Of several, it reports the slowest. */
   async interrupted(): Promise<void> {
-    const inHand = [...this.#inHand];
-    const secondsOf = await usualSeconds(this.#archive);
-    const [longest] = inHand
+    const running = [...this.#running];
+    const secondsOf = await loadStepEstimator(this.#archive);
+    const [longest] = running
       .map(([step, since]) => ({ step, left: secondsOf(step) - (Date.now() - since) / 1000 }))
       .toSorted((a, b) => b.left - a.left);
     if (longest === undefined) return;
@@ -188,21 +188,21 @@ export class RunPages {
     );
   }
   done(label: string, step: Step): void {
-    this.#inHand.delete(step);
+    this.#running.delete(step);
     this.#done.push({ label, step });
   }
-  leftBehind(host: string, why: string): void {
-    this.#leftBehind[host] = why;
+  leftBehind(host: string, reason: string): void {
+    this.#leftBehind[host] = reason;
   }
   /** Records a finding that does not stop the run. It is also shown immediately, since the run may not finish. */
   found(note: string): void {
-    if (!this.#found.has(note)) void this.log.page(`note: ${note}`);
-    this.#found.add(note);
+    if (!this.#findings.has(note)) void this.log.page(`note: ${note}`);
+    this.#findings.add(note);
   }
   /** Records the result of a step of the last resource. */
   reported(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
-    else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterProof).troubles);
+    else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterVerification).troubles);
   }
 
   get hasEnd(): boolean {
@@ -218,26 +218,26 @@ export class RunPages {
 
   /** Shows the final summary after the last resource of an update. Call it only if `hasEnd` is true. */
   async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
-    const page = endPage({
+    const page = renderRunSummary({
       retired: retiringHosts(change).filter(
-        (name) => before !== undefined && leavingNow(change, before).includes(name),
+        (name) => before !== undefined && newlyLeavingHosts(change, before).includes(name),
       ),
       retiredNodes: leavingNodeNames(change),
       outOfEtcd: leavingMembers(change).filter((name) => staysAs(name, change, "master")),
       joined: rejoiningMasters(change),
       returned: Object.keys(returningHosts(change)),
       adopted: before === undefined ? stayingMasters(change) : [],
-      added: adoptedNow(change, before),
+      added: newlyAdoptedMasters(change, before),
       steps: this.#done.length,
-      seconds: (Date.now() - this.#since) / 1000,
-      standing: standingNow(world, afterReturn(change)),
+      seconds: (Date.now() - this.#startedAt) / 1000,
+      standing: describeCurrentStatus(world, afterReturn(change)),
       degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
       backups: this.#done.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
       troubles: this.#troubles,
-      notes: [...this.#found],
+      notes: [...this.#findings],
       reports: this.#reports,
       leftBehind: this.#leftBehind,
-      never: neverAgain({ world, change }),
+      never: goneMasterWarnings({ world, change }),
       dependents: dependentsInChange(change),
     });
     await this.log.page(page);

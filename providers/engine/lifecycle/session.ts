@@ -4,13 +4,13 @@ import { resolve } from "node:path";
 import { withFirstSeen } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
-import { type LogInSettings, type Settings, ownLogInOf } from "../../formats/settings.ts";
-import { armFaults } from "../../remote/fault-injection/inject.ts";
+import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
+import { loadFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
 import { currentMoment, elapsedSince } from "../../remote/machine/clock.ts";
 import { type Encryption, readEncryption } from "../../remote/machine/encryption.ts";
-import { engineAnswers, requireEngine } from "../../remote/machine/engine.ts";
+import { isEngineAlive, requireEngine } from "../../remote/machine/engine.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
 import type { RunRecord, RunSubject } from "../../remote/record/run-record.ts";
@@ -30,7 +30,7 @@ import {
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
 import type { Change, ChangeBasis, ExtraFacts, World } from "../model/world.ts";
-import type { KindsOfStack } from "./declared-resources.ts";
+import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
 import { FactCache, type ChangedFacts } from "./fact-cache.ts";
 import { Interruption } from "./interruption.ts";
@@ -49,15 +49,15 @@ export interface Driver {
   readonly probes: Probes;
   apply(context: StepContext, step: Step): Promise<unknown>;
   /** @param warn reports that a host's journal cannot be written */
-  connect(settings: Settings["ssh"], say: (text: string) => void): HostConnections;
+  connect(settings: Settings["ssh"], warn: (text: string) => void): HostConnections;
   /** Takes the lock on all of these hosts, or on none. @throws Refusal if another run holds it */
   lock(hosts: readonly RemoteHost[], run: string): Promise<ClusterLock>;
   /** @param warn reports that the audit record cannot be written */
-  openRecord(archive: string, run: string, say: (text: string) => void): AuditRecord;
+  openRecord(archive: string, run: string, warn: (text: string) => void): AuditRecord;
 }
 
 /** All that the engine knows about the resources. `resources/chain.ts` implements it. */
-export interface Chain extends KindsOfStack {
+export interface Chain extends StackResourceKinds {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
   basis(settings: Settings): ChangeBasis;
@@ -113,7 +113,7 @@ export class Session {
   readonly interruption = new Interruption(
     () => {
       // Pulumi also sends a cancel request at the end of a normal run.
-      if (this.#steps === 0) return;
+      if (this.#runningSteps === 0) return;
       this.record.interrupt();
       void this.pages.interrupted();
     },
@@ -124,20 +124,20 @@ export class Session {
   readonly date: string;
   /** The name of this run's set of backups. */
   readonly set: string;
-  readonly #made = currentMoment();
-  #learnt = noSharedFacts;
-  readonly #looks: FactCache;
+  readonly #createdAt = currentMoment();
+  #shared = noSharedFacts;
+  readonly #factCache: FactCache;
   #lock: Promise<ClusterLock> | undefined;
   readonly #once = new Map<string, Promise<unknown>>();
   readonly #only: RunSubject["only"];
   /** The SSH settings of hosts whose lines were deleted. */
   readonly #logIns: Record<string, LogInSettings> = {};
-  #steps = 0;
+  #runningSteps = 0;
   readonly #engineWatch: NodeJS.Timeout;
 
   constructor(chain: Chain, settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.chain = chain;
-    this.#looks = new FactCache(this, chain.collectors);
+    this.#factCache = new FactCache(this, chain.collectors);
     this.settings = settings;
     this.#driver = driver;
     this.#only = only;
@@ -146,11 +146,11 @@ export class Session {
     this.date = began.slice(0, 8);
     this.set = `${this.date}-${this.run}`;
     this.pages = pages ?? new RunPages(this.archive);
-    const say = (text: string): void => void this.pages.log.page(text);
-    this.record = driver.openRecord(this.archive, this.run, say);
-    armFaults(settings.lab);
+    const warn = (text: string): void => void this.pages.log.page(text);
+    this.record = driver.openRecord(this.archive, this.run, warn);
+    loadFaults(settings.lab);
     this.#engineWatch = this.#watchEngine();
-    this.connections = driver.connect(settings.ssh, say);
+    this.connections = driver.connect(settings.ssh, warn);
   }
 
   get driver(): Driver {
@@ -162,10 +162,10 @@ export class Session {
   }
 
   get learnt(): SharedFacts {
-    return this.#learnt;
+    return this.#shared;
   }
   learn(more: Partial<SharedFacts>): void {
-    this.#learnt = { ...this.#learnt, ...more };
+    this.#shared = { ...this.#shared, ...more };
   }
 
   /** The local backup folder. */
@@ -174,27 +174,31 @@ export class Session {
   }
 
   host(name: string, address: string): RemoteHost {
-    return this.connections.host({ name, address, logIn: ownLogInOf(this.settings, name) ?? this.#logIns[name] });
+    return this.connections.host({
+      name,
+      address,
+      logIn: hostLoginSettings(this.settings, name) ?? this.#logIns[name],
+    });
   }
 
   forget(changes?: ChangedFacts): void {
-    this.#looks.forget(changes);
+    this.#factCache.forget(changes);
   }
 
   /** Collects the facts for a change: see `FactCache.at`. */
   async look(
     change: Change,
     begun?: ReadonlySet<string>,
-    asks?: readonly ExtraFacts[],
+    extras?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, loginsOf(change));
-    const result = await withTiming("look", (asks ?? []).join(), () => this.#looks.at(change, begun, asks));
-    this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
+    const result = await withTiming("look", (extras ?? []).join(), () => this.#factCache.at(change, begun, extras));
+    this.learn({ before: withFirstSeen(this.#shared.before, result.world.cluster) });
     return result;
   }
 
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
-    return this.#looks.hosts(hosts);
+    return this.#factCache.hosts(hosts);
   }
 
   /** Reads the key for the local backups, if they are encrypted. @throws Refusal for an invalid key file */
@@ -226,7 +230,7 @@ export class Session {
       .then((lock) => {
         this.connections.guardBy((decided) => lock.guard(decided));
         // Another run may have changed the hosts since their facts were collected.
-        if (lock.freeFor <= elapsedSince(this.#made) / 1000 + 2) this.forget();
+        if (lock.freeFor <= elapsedSince(this.#createdAt) / 1000 + 2) this.forget();
         return lock;
       });
     const lock = await this.#lock.catch((error: unknown) => {
@@ -249,14 +253,14 @@ export class Session {
 
   /** Runs a step and invalidates the facts that it changes. If pulumi is killed, the step still finishes. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
-    this.#steps += 1;
+    this.#runningSteps += 1;
     // A step that declares what it changes must request fresh facts itself when it needs them.
-    if (changes === "everything") this.#looks.forget(changes, host);
+    if (changes === "everything") this.#factCache.forget(changes, host);
     try {
       return await work();
     } finally {
-      this.#steps -= 1;
-      this.#looks.forget(changes, host);
+      this.#runningSteps -= 1;
+      this.#factCache.forget(changes, host);
     }
   }
 
@@ -264,8 +268,8 @@ export class Session {
   #watchEngine(): NodeJS.Timeout {
     return setInterval(() => {
       this.connections.rest(idleSeconds);
-      void engineAnswers().then(async (alive) => {
-        if (alive || this.#steps > 0) return;
+      void isEngineAlive().then(async (alive) => {
+        if (alive || this.#runningSteps > 0) return;
         this.record.end("pulumi is gone");
         await this.close();
         process.exit(1);

@@ -7,21 +7,21 @@ import { nodeNames } from "../model/identity.ts";
 import type { Probes } from "./probes.ts";
 
 /** If a result is incomplete, another master may return a better one. */
-function isIncomplete(answer: object): boolean {
-  if ("members" in answer) return Object.values((answer as MemberSurvey).members).some(({ status }) => !status);
-  if ("unknown" in answer) return !Array.isArray(answer.unknown) || answer.unknown.length > 0;
-  return "unreachable" in answer;
+function isIncomplete(result: object): boolean {
+  if ("members" in result) return Object.values((result as MemberSurvey).members).some(({ status }) => !status);
+  if ("unknown" in result) return !Array.isArray(result.unknown) || result.unknown.length > 0;
+  return "unreachable" in result;
 }
 
-function sharedAnswers() {
-  const answers = new Map<string, Promise<object>>();
-  const once = <T extends object>(key: string, ask: () => Promise<T>): Promise<T> => {
-    if (!answers.has(key)) answers.set(key, ask());
-    return answers.get(key) as Promise<T>;
+function createQueryCache() {
+  const results = new Map<string, Promise<object>>();
+  const once = <T extends object>(key: string, query: () => Promise<T>): Promise<T> => {
+    if (!results.has(key)) results.set(key, query());
+    return results.get(key) as Promise<T>;
   };
   /** Shares the result of the first master that is queried. If it is incomplete, each master is queried separately. */
-  const fromCluster = async <T extends object>(key: string, through: string, ask: () => Promise<T>): Promise<T> => {
-    const own = () => once(`${key} through ${through}`, ask);
+  const fromCluster = async <T extends object>(key: string, through: string, query: () => Promise<T>): Promise<T> => {
+    const own = () => once(`${key} through ${through}`, query);
     const first = await once(key, own);
     return isIncomplete(first) ? own() : first;
   };
@@ -30,7 +30,7 @@ function sharedAnswers() {
 
 /** The cluster query always lists the pods of all `masters`, even if no host is leaving. */
 export function sharedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
-  const { once, fromCluster } = sharedAnswers();
+  const { once, fromCluster } = createQueryCache();
   return {
     cluster: async (host, nodes, known) => {
       // The Node names are in the key, because the query is repeated if other names are discovered.
@@ -51,7 +51,7 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
 
 /** Shares the searches for leftovers. @param masters the masters with their search patterns */
 export function sharedSearchProbes(probes: Probes, masters: readonly SearchedHost[]): Partial<Probes> {
-  const { once, fromCluster } = sharedAnswers();
+  const { once, fromCluster } = createQueryCache();
   const searched = new Set(masters.map((master) => JSON.stringify(master)));
   const isShared = (retiring: readonly SearchedHost[]): boolean =>
     retiring.every((host) => searched.has(JSON.stringify(host)));

@@ -1,5 +1,5 @@
 /** Helpers that many steps use: finding a host, polling, querying the cluster, editing files and stopping services. */
-import { type ClusterFacts, type PodFacts, clusterFacts } from "../../cluster/api/facts.ts";
+import { type ClusterFacts, type PodFacts, parseClusterFacts } from "../../cluster/api/facts.ts";
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
 import { unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
@@ -31,20 +31,20 @@ export async function pollUntilDone<T>(
   context: StepContext,
   what: string,
   seconds: number,
-  ask: () => Promise<{ done: T } | { seen: string }>,
+  poll: () => Promise<{ done: T } | { seen: string }>,
   every: number | ((pauses: number) => number) = 1,
 ): Promise<T> {
   const started = Date.now();
   let reportedAt = started;
   for (let pauses = 0; ; pauses += 1) {
     await requireEngine();
-    const answer = await ask();
-    if ("done" in answer) return answer.done;
+    const result = await poll();
+    if ("done" in result) return result.done;
     const elapsed = (Date.now() - started) / 1000;
-    if (elapsed > seconds) throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${answer.seen}`);
+    if (elapsed > seconds) throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${result.seen}`);
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();
-      context.say(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${answer.seen}`);
+      context.say(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${result.seen}`);
     }
     await waitSeconds(typeof every === "number" ? every : every(pauses));
   }
@@ -71,7 +71,7 @@ export async function queryPods(context: StepContext, host: string, node: string
 
 async function queryCluster(context: StepContext, host: string, probe: string, part: string): Promise<ClusterFacts> {
   const stdout = await queryOutput(context, host, probe, "asking the cluster", 90);
-  const facts = withDeclaredNames(clusterFacts(stdout, [part]), context.change);
+  const facts = withDeclaredNames(parseClusterFacts(stdout, [part]), context.change);
   if (facts.unknown.length > 0)
     throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
   return facts;

@@ -2,7 +2,7 @@
 import { median } from "../../formats/collections.ts";
 import type { RecordEntry } from "../../remote/record/entries.ts";
 import type { Step } from "../model/step.ts";
-import { endOfTranscript } from "./transcript-end.ts";
+import { readTranscriptTail } from "./transcript-end.ts";
 
 /** Unlisted steps take one second. `leases` is the time from stopping the controllers until others lead. */
 const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
@@ -37,10 +37,10 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   "record-end": 0,
 };
 
-export async function usualSeconds(archive: string): Promise<(step: Step) => number> {
+export async function loadStepEstimator(archive: string): Promise<(step: Step) => number> {
   const times = new Map<string, number[]>();
-  for (const line of (await endOfTranscript(archive)).split("\n")) {
-    const entry = doneStepOn(line);
+  for (const line of (await readTranscriptTail(archive)).split("\n")) {
+    const entry = parseDoneStep(line);
     if (entry !== undefined) times.set(entry.kind, [...(times.get(entry.kind) ?? []), entry.seconds]);
   }
   return (step) => {
@@ -49,7 +49,7 @@ export async function usualSeconds(archive: string): Promise<(step: Step) => num
   };
 }
 
-function doneStepOn(line: string): { kind: string; seconds: number } | undefined {
+function parseDoneStep(line: string): { kind: string; seconds: number } | undefined {
   if (!line.includes('"kind":"step"') || !line.includes('"result":"done"')) return undefined;
   try {
     const entry = JSON.parse(line) as RecordEntry;

@@ -2,12 +2,12 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { runOrigin } from "../../remote/record/origin.ts";
-import { type RecordedRun, readRecord } from "../../remote/record/read.ts";
+import { type RecordedRun, parseRecord } from "../../remote/record/read.ts";
 
 /** The last resource in all releases that had no ledger. */
 const lastResource = "RetirementReport";
 
-const mostTranscript = 2 ** 21;
+const maxTranscriptBytes = 2 ** 21;
 
 /** Backups, `restore` and other stacks use the same transcript. A run that started no step changed nothing. */
 function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
@@ -20,7 +20,7 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
 
 /** Returns false unless the transcript shows an interruption. */
 export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
-  const { runs } = readRecord((await endOfTranscript(archive)).split("\n"));
+  const { runs } = parseRecord((await readTranscriptTail(archive)).split("\n"));
   const last = runs.findLast(isUpOfThisStack);
   // A run can succeed without the last resource, if that resource had nothing to do.
   if (last === undefined || last.end?.result === "done") return false;
@@ -28,12 +28,12 @@ export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
 }
 
 /** Returns an empty string if there is no transcript. */
-export async function endOfTranscript(archive: string): Promise<string> {
+export async function readTranscriptTail(archive: string): Promise<string> {
   const file = await open(join(archive, "transcript.jsonl")).catch(() => undefined);
   if (file === undefined) return "";
   try {
     const { size } = await file.stat();
-    const from = Math.max(0, size - mostTranscript);
+    const from = Math.max(0, size - maxTranscriptBytes);
     const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - from), position: from });
     return buffer.toString("utf8", 0, bytesRead);
   } finally {

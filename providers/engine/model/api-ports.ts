@@ -1,6 +1,6 @@
 /** Finds the address and port at which a haproxy serves the API. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { bracketIpv6, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { bracketIpv6, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "../../formats/haproxy/binds.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
@@ -13,31 +13,32 @@ import { identityAtBalancer } from "./pools.ts";
  * from this haproxy is preferred to one from its failover partner. If none responds, a bound address's facts are used.
  * @param query receives `host:port`, or undefined for the first try
  */
-export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
+export async function probeBalancerApi<T extends BalancerFacts | Unreachable>(
   { address, api }: HaproxySettings,
   change: KnownHosts,
-  ask: (api?: string) => Promise<T>,
+  query: (api?: string) => Promise<T>,
 ): Promise<T> {
-  const usual = await ask();
+  const firstTry = await query();
   const isOnMaster = isMasterAddress(address, change);
-  if (api !== undefined || !isReachable<BalancerFacts>(usual) || (apiAnswers(usual) && !isOnMaster)) return usual;
-  const hosts = stayingMasters(change).map((name) => identityAtBalancer(usual, name, change));
-  const binds = undefinedIfRefused(() => bindsFor(usual.config, hosts)) ?? [];
-  const names = undefinedIfRefused(() => sniNamesFor(usual.config, hosts)) ?? [];
-  const usualPlace = `${bracketIpv6(address)}:${usualApiPort}`;
-  const bindsUsual = binds.some((bind) => isBoundAt(bind, usualPlace));
-  if (bindsUsual && apiAnswers(usual)) return usual;
+  if (api !== undefined || !isReachable<BalancerFacts>(firstTry) || (isApiReady(firstTry) && !isOnMaster))
+    return firstTry;
+  const hosts = stayingMasters(change).map((name) => identityAtBalancer(firstTry, name, change));
+  const binds = undefinedIfRefused(() => bindsFor(firstTry.config, hosts)) ?? [];
+  const names = undefinedIfRefused(() => sniNamesFor(firstTry.config, hosts)) ?? [];
+  const defaultEndpoint = `${bracketIpv6(address)}:${defaultApiPort}`;
+  const bindsDefault = binds.some((bind) => isBoundAt(bind, defaultEndpoint));
+  if (bindsDefault && isApiReady(firstTry)) return firstTry;
   const others: (T & BalancerFacts)[] = [];
-  for (const place of boundPlaces(binds, names, address).filter((bound) => bound !== usualPlace)) {
-    const other = await ask(place);
+  for (const endpoint of boundEndpoints(binds, names, address).filter((bound) => bound !== defaultEndpoint)) {
+    const other = await query(endpoint);
     if (!isReachable<BalancerFacts>(other)) continue;
-    if (apiAnswers(other) && other.standbyFor === undefined) return other;
+    if (isApiReady(other) && other.standbyFor === undefined) return other;
     others.push(other);
   }
-  const silent = bindsUsual ? usual : others.find(({ listening }) => listening);
+  const notReady = bindsDefault ? firstTry : others.find(({ listening }) => listening);
   // On a master, a response at a port that haproxy does not bind comes from the master's own API.
-  const fallback = isOnMaster ? (others[0] ?? { ...usual, listening: false }) : usual;
-  return others.find(apiAnswers) ?? silent ?? fallback;
+  const fallback = isOnMaster ? (others[0] ?? { ...firstTry, listening: false }) : firstTry;
+  return others.find(isApiReady) ?? notReady ?? fallback;
 }
 
 const isMasterAddress = (address: string, change: KnownHosts): boolean =>
@@ -45,18 +46,18 @@ const isMasterAddress = (address: string, change: KnownHosts): boolean =>
     (other) => canonicalAddress(other) === canonicalAddress(address),
   );
 
-const apiAnswers = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;
+const isApiReady = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;
 
 /** Returns the first few `host:port` endpoints at which haproxy accepts requests for the masters. */
-function boundPlaces(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {
-  const places = binds.flatMap((bind) => {
+function boundEndpoints(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {
+  const endpoints = binds.flatMap((bind) => {
     // An address that contains an environment variable cannot be used as written.
-    const isNamed = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
-    return bind.port === undefined ? [] : `${bracketIpv6(isNamed ? bind.address : ownAddress)}:${bind.port}`;
+    const isSpecific = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
+    return bind.port === undefined ? [] : `${bracketIpv6(isSpecific ? bind.address : ownAddress)}:${bind.port}`;
   });
   const ports = [...new Set(binds.flatMap(({ port }) => port ?? []))];
   return [
-    ...[...new Set(places)].slice(0, 6),
+    ...[...new Set(endpoints)].slice(0, 6),
     ...sniNames.slice(0, 3).flatMap((name) => ports.slice(0, 2).map((port) => `${name}:${port}`)),
   ];
 }

@@ -21,7 +21,7 @@ function withValue<T extends object, K extends keyof T>(
   value: T[K] | undefined,
 ): T | undefined {
   if (fields?.[key] === value) return fields;
-  const result = filterKeys({ ...fields, [key]: value }, (_key, each) => each !== undefined);
+  const result = filterKeys({ ...fields, [key]: value }, (_key, field) => field !== undefined);
   return Object.keys(result).length === 0 ? undefined : (result as T);
 }
 
@@ -73,7 +73,7 @@ export const withRejoining = <T extends KnownHosts>(change: T, names: readonly s
   byNames(editOperation("rejoin"), true)(withoutMembers(change, names), names);
 
 /** Marks the etcd members of these hosts as down, and removes their role `etcd`. */
-export const withDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
+export const withMembersMarkedDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   byNames(editField("isMemberDown"), true)(withoutMembers(change, names), names);
 
 /** Keeps only the removals of hosts that give up this role. */

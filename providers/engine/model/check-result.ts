@@ -36,11 +36,11 @@ export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): R
   degraded: parts.flatMap(({ degraded = [] }) => degraded),
 });
 
-export const trueUnlessRefused = (ask: () => boolean): boolean => undefinedIfRefused(ask) ?? true;
+export const trueUnlessRefused = (check: () => boolean): boolean => undefinedIfRefused(check) ?? true;
 
-export function catchRefusals(ask: () => unknown): Refusal[] {
+export function catchRefusals(check: () => unknown): Refusal[] {
   try {
-    ask();
+    check();
     return [];
   } catch (error) {
     if (error instanceof FactsUnavailable) return [];

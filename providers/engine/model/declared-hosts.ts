@@ -50,7 +50,7 @@ export function successorOf(name: string, change: Change): Successor | undefined
   );
   for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
     if (other === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
-    if (other === name && role !== "etcd.hosts" && isItselfWithoutEtcd(name, address, change)) continue;
+    if (other === name && role !== "etcd.hosts" && onlyLeavesEtcd(name, address, change)) continue;
     if (other === name) return { name: other, role, by: `the name ${name}` };
     const shared = [address, sshAddress].find(
       (candidate) => candidate !== undefined && addresses.has(canonicalAddress(candidate)),
@@ -60,22 +60,22 @@ export function successorOf(name: string, change: Change): Successor | undefined
   return undefined;
 }
 
-function isItselfWithoutEtcd(name: string, declared: string | undefined, change: Change): boolean {
+function onlyLeavesEtcd(name: string, declared: string | undefined, change: Change): boolean {
   const leaving = leavingHosts(change)[name];
   if (leaving === undefined || leaving.roles.includes("master")) return false;
-  const isThere = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
-  return isThere && !(name in hostsOfStayingMembers(change));
+  const isSameAddress = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
+  return isSameAddress && !(name in hostsOfStayingMembers(change));
 }
 
 /** Omits the leaving hosts that have a successor, because no plan may be made for them. */
-function withoutSucceeded(change: Change): Change {
+function withoutReplacedHosts(change: Change): Change {
   const leaves = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
   return Object.keys(leaves).length === leavingHostNames(change).length ? change : withLeaving(change, leaves);
 }
 
 /** Returns the change that a resource plans for. It includes leaving nodes only if the resource retires nodes. */
 export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string }, change: Change): Change {
-  const hosts = withoutSucceeded(withoutLeavingNodes(change));
+  const hosts = withoutReplacedHosts(withoutLeavingNodes(change));
   return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
 }
 

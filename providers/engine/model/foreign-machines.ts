@@ -17,34 +17,38 @@ export function withoutForeignMachines(world: World, change: Change, known: Reme
   const others = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap(
     (name): [string, { unreachable: string }][] => {
       const facts = world.hosts[name];
-      const why = isReachable(facts) ? whyForeign(name, facts, { world, change, known }) : undefined;
-      return why === undefined ? [] : [[name, { unreachable: why }]];
+      const reason = isReachable(facts) ? foreignReason(name, facts, { world, change, known }) : undefined;
+      return reason === undefined ? [] : [[name, { unreachable: reason }]];
     },
   );
   return others.length === 0 ? world : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(others) } };
 }
 
-interface MachineQuestion {
+interface MachineCheckInput {
   readonly world: World;
   readonly change: Change;
   readonly known: RememberedHosts;
 }
 
-function whyForeign(name: string, facts: MasterFacts, { world, change, known }: MachineQuestion): string | undefined {
-  if (isLeavingNode(name, change)) return whyOtherNodeMachine(name, facts, world, change);
+function foreignReason(
+  name: string,
+  facts: MasterFacts,
+  { world, change, known }: MachineCheckInput,
+): string | undefined {
+  if (isLeavingNode(name, change)) return foreignNodeReason(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
   const other = describeMachineChange(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
   if (!leavesAs(name, change, "master")) {
     // A removed member is never healthy, so a healthy one may belong to another cluster.
-    const isOthers =
+    const isOtherCluster =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
-    return isOthers ? `the machine at ${address} runs the etcd of another cluster` : undefined;
+    return isOtherCluster ? `the machine at ${address} runs the etcd of another cluster` : undefined;
   }
   // Clones of one image share their machine id, so an equal id is not enough.
   if (isEmptyMachine(facts) && facts.listeners.length > 0)
     return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
-  return isSwitchedOff(facts) || isKnownToCluster(name, world, change)
+  return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
     : `the machine at ${address} runs services, and the cluster does not know it`;
 }
@@ -53,7 +57,7 @@ const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean
   etcd?.status?.clusterId === stayingEtcd(world, change)?.etcd.status?.clusterId;
 
 /** Checks whether the master's services are stopped, as they are after a retirement. */
-const isSwitchedOff = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
+const areServicesStopped = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
   !pods.includes(apiPod.manifest) && listeners.length === 0 && nodeService?.active !== true;
 
 /** Returns true if the cluster could not be queried, because nothing is done in that case anyway. */
@@ -64,20 +68,15 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
 }
 
 /** The machine at a leaving node's address must have the recorded machine id, and must not match another Node. */
-function whyOtherNodeMachine(
-  name: string,
-  { identity }: MasterFacts,
-  world: World,
-  change: Change,
-): string | undefined {
-  const at = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
+function foreignNodeReason(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
+  const prefix = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
   const other = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
-  if (other !== undefined) return `${at}: ${other}`;
+  if (other !== undefined) return `${prefix}: ${other}`;
   // Clones of one image share their machine id, so the host name is compared too.
-  const called = nodesCalledLike(identity, world);
-  const isAnother = called.length > 0 && !called.some((node) => node.name === name);
+  const matching = nodesMatchingHostName(identity, world);
+  const isAnother = matching.length > 0 && !matching.some((node) => node.name === name);
   return isAnother && retiredNodeBindings(change)[name]?.node !== undefined
-    ? `${at}: it calls itself ${escapeControls(identity.hostname)}`
+    ? `${prefix}: it calls itself ${escapeControls(identity.hostname)}`
     : undefined;
 }
 
@@ -106,8 +105,8 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
 export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
 
-export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
+export const ownNodeName = ({ called: matching, name }: ClusterNode): string => matching ?? name;
 
 /** Returns the Nodes whose name is one of the host names that this machine reports. */
-export const nodesCalledLike = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
+export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
   (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));

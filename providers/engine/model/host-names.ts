@@ -2,12 +2,12 @@
 import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
-import { addressMatcher, canonicalAddress, usualApiPort } from "../../formats/addresses.ts";
+import { addressMatcher, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { withDown, withStaying } from "./change-edits.ts";
+import { withMembersMarkedDown, withStaying } from "./change-edits.ts";
 import {
   type HostNames,
   type KnownHosts,
@@ -38,7 +38,7 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
   const identities = Object.entries(hosts).map(([name, address]) => ({
     name,
     address,
-    ...seenNamesOf(world, change, name),
+    ...observedNamesOf(world, change, name),
   }));
   const owners = new Map<string, Set<string>>();
   const claim = (name: string, alias: string): void => {
@@ -46,20 +46,20 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
     owners.set(key, (owners.get(key) ?? new Set()).add(name));
   };
   for (const [name, entry] of Object.entries<object>({ ...nodes, ...loadBalancers }))
-    for (const each of [name, "address" in entry ? String(entry.address) : name]) claim(name, each);
+    for (const alias of [name, "address" in entry ? String(entry.address) : name]) claim(name, alias);
   for (const { name, address, node, others } of identities)
     for (const alias of [name, address, node, ...others]) claim(name, alias);
-  const isOnly = (alias: string): boolean => owners.get(canonicalAddress(alias))?.size === 1;
-  const called = identities.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
+  const isUnique = (alias: string): boolean => owners.get(canonicalAddress(alias))?.size === 1;
+  const namesByHost = identities.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
     const isKnown = addressMatcher({ name, addresses: [address, node] });
-    const more = [...new Set(others)].filter((alias) => !isKnown(alias) && isOnly(alias));
-    const isOther = node !== name && isOnly(node);
-    const port = apiPort === usualApiPort ? {} : { apiPort };
-    const isNews = isOther || more.length > 0 || apiPort !== usualApiPort;
-    return isNews ? [[name, { ...(isOther && { node }), others: more, ...port }]] : [];
+    const extra = [...new Set(others)].filter((alias) => !isKnown(alias) && isUnique(alias));
+    const isOther = node !== name && isUnique(node);
+    const port = apiPort === defaultApiPort ? {} : { apiPort };
+    const hasOtherNames = isOther || extra.length > 0 || apiPort !== defaultApiPort;
+    return hasOtherNames ? [[name, { ...(isOther && { node }), others: extra, ...port }]] : [];
   });
   const withRoles = withStaying(change, withEtcdRoles(world, change));
-  return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(called)));
+  return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(namesByHost)));
 }
 
 /** Marks the remaining etcd members that are unhealthy and acknowledged as down. */
@@ -68,7 +68,7 @@ function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
     (name) =>
       change.settings.acknowledge.includes(memberDownRisk(name)) && ifReachable(hosts[name])?.etcd?.healthy !== true,
   );
-  return found.length === 0 ? change : withDown(change, [...membersDown(change), ...found]);
+  return found.length === 0 ? change : withMembersMarkedDown(change, [...membersDown(change), ...found]);
 }
 
 /** Removes the role `etcd` from masters that run no etcd while other hosts do, or whose member is out or down. */
@@ -76,11 +76,11 @@ function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
   const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
   const hasOthers = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
-  const isApart = hasOthers || membersDown(change).length > 0 || without.length < Object.keys(masters).length;
+  const runsElsewhere = hasOthers || membersDown(change).length > 0 || without.length < Object.keys(masters).length;
   const seen = mapValues(stayingHosts(change), (host, name): ClusterHost => {
     if (!(name in masters)) return host;
     const others = host.roles.filter((role) => role !== "etcd");
-    return { ...host, roles: isApart && without.includes(name) ? others : [...others, "etcd"] };
+    return { ...host, roles: runsElsewhere && without.includes(name) ? others : [...others, "etcd"] };
   });
   return withoutEtcdRole(seen, [
     ...mastersWithoutEtcd(change.settings),
@@ -97,10 +97,10 @@ export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean 
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
 /** Rejects names that every host has, such as localhost. */
-export const isDistinctive = (name: string): boolean =>
+export const isIdentifyingName = (name: string): boolean =>
   /^[\x21-\x7e]+$/.test(name) && !/^(?:localhost\b.*|127\..*|::1)$/i.test(name);
 
-interface SeenNames {
+interface ObservedNames {
   readonly node: string;
   readonly others: readonly string[];
   readonly apiPort: number;
@@ -116,7 +116,7 @@ function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): Mas
   return isOther || (isMaster && isEmptyMachine(facts)) ? undefined : facts;
 }
 
-function seenNamesOf(world: HostsAndCluster, change: Change, name: string): SeenNames {
+function observedNamesOf(world: HostsAndCluster, change: Change, name: string): ObservedNames {
   const facts = ownFacts(world, change, name);
   const before = hostNamesOf(change)[name];
   const others = otherNames(world, change, name);
@@ -124,15 +124,15 @@ function seenNamesOf(world: HostsAndCluster, change: Change, name: string): Seen
   const [node] = nodes.length === 1 ? nodes : [];
   return {
     node: (node && (node.called ?? node.name)) ?? before?.node ?? name,
-    others: [...others, ...(node?.addresses ?? []).filter(isDistinctive)],
-    apiPort: (facts?.files.masterConfig ? facts.apiPort : before?.apiPort) ?? usualApiPort,
+    others: [...others, ...(node?.addresses ?? []).filter(isIdentifyingName)],
+    apiPort: (facts?.files.masterConfig ? facts.apiPort : before?.apiPort) ?? defaultApiPort,
   };
 }
 
 /** Returns the host's previously recorded names, and the host names that it reports now. */
 function otherNames(world: HostsAndCluster, change: Change, name: string): string[] {
   const { hostname = "", fullName = "" } = ownFacts(world, change, name)?.identity ?? {};
-  return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
+  return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isIdentifyingName);
 }
 
 /** Finds the Nodes that match a declared host by name, recorded Node name, reported host names or address. */
@@ -144,17 +144,17 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
     const node = nodes.find((candidate) => candidate.name === known);
     if (node !== undefined) return [node];
   }
-  const free = nodes.filter(
+  const unclaimed = nodes.filter(
     ({ name: node }) =>
       ![stayingHosts(change), leavingHosts(change)].some((hosts) => hasRole(hosts, node, "master", "node")),
   );
   const { addresses } = identityOf(name, change);
   const aliases = [...addresses, ...otherNames(world, change, name)];
-  const named = free.filter((node) => aliases.includes(node.name));
+  const named = unclaimed.filter((node) => aliases.includes(node.name));
   // A leaving host is never matched by address, because another machine may have that address by now.
   if (named.length > 0 || !staysAs(name, change, "master")) return named;
   const isHost = addressMatcher({ name, addresses });
-  return free.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
+  return unclaimed.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
 }
 
 /** Renames the Nodes and lease holders in the cluster's facts to their declared names. */

@@ -1,5 +1,5 @@
 /** The types of resources' inputs and outputs, and helpers that read them. */
-import { addressOfInput } from "../../formats/addresses.ts";
+import { stripSchemeAndPort } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 
@@ -7,7 +7,7 @@ export const asStringMap = (value: unknown): Record<string, string> =>
   typeof value === "object" && value !== null ? (value as Record<string, string>) : {};
 export const asStringList = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 export const addressesOfInput = (value: unknown): Record<string, string> =>
-  mapValues(asStringMap(value), addressOfInput);
+  mapValues(asStringMap(value), stripSchemeAndPort);
 export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<string, string> =>
   filterKeys(hosts, (name) => !(name in gone));
 

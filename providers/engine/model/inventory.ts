@@ -35,7 +35,7 @@ export const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
 
 /** `[masters]` must list every master, and `[etcd]` every master whose member rejoins or returns. @throws Refusal */
 export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
-  const lacking = (group: MissingEntry["group"], names: readonly string[]): MissingEntry[] => {
+  const missingFrom = (group: MissingEntry["group"], names: readonly string[]): MissingEntry[] => {
     const listed = hostsInGroupOrder(
       texts.read(),
       group,
@@ -43,13 +43,17 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
     );
     return [...new Set(names)].filter((name) => !listed.includes(name)).map((name) => ({ name, group }));
   };
-  const halfBack = Object.keys(stayingAs(change, "etcd")).filter(
+  const halfReturned = Object.keys(stayingAs(change, "etcd")).filter(
     (name) => change.hosts[name]?.operations?.adoption?.after === "return",
   );
-  const members = [...rejoiningMasters(change), ...halfBack, ...Object.keys(withRole(returningHosts(change), "etcd"))];
+  const members = [
+    ...rejoiningMasters(change),
+    ...halfReturned,
+    ...Object.keys(withRole(returningHosts(change), "etcd")),
+  ];
   return [
-    ...lacking("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
-    ...lacking(
+    ...missingFrom("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
+    ...missingFrom(
       "etcd",
       members.filter((name) => !isWithoutMember(name, change)),
     ),

@@ -3,7 +3,7 @@ import { applyPatch, structuredPatch } from "diff";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { type NamedMember, hostAndPort, ownMember } from "../../formats/etcd/conf.ts";
+import { type NamedMember, hostAndPort, parseOwnMember } from "../../formats/etcd/conf.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
@@ -31,7 +31,7 @@ export function joiningMember(name: string, world: World, change: Change): Named
   const conf = requireMasterFacts(world, name).files.etcdConf;
   return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
     if (conf === undefined) throw new Refusal("etcd-conf-missing", "it is not there; put it back from a backup");
-    const member = ownMember(conf.text);
+    const member = parseOwnMember(conf.text);
     const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? ""));
     if (other === undefined) return member;
     const text = `ETCD_INITIAL_ADVERTISE_PEER_URLS has ${escapeControls(other)}, which is not this host; correct it`;
@@ -43,7 +43,7 @@ export function joiningMember(name: string, world: World, change: Change): Named
  * Returns the client URL to add for a member, by name or by address like the others in the list. Undefined if the list
  * already has it, or has no member at all and so reaches etcd in another way.
  */
-export function clientUrlBeside(
+export function clientUrlToAdd(
   urls: readonly string[],
   name: string,
   world: World,
@@ -51,12 +51,13 @@ export function clientUrlBeside(
 ): string | undefined {
   const listed = urls.flatMap((url) => hostAndPort(url) ?? []);
   const entryOf = (member: string) => listed.find(({ host }) => isAddressOf(identityOf(member, change), host));
-  const [like] = Object.keys(allWithRole(change, "etcd")).flatMap((member) => entryOf(member) ?? []);
-  if (like === undefined || entryOf(name) !== undefined) return undefined;
+  const [example] = Object.keys(allWithRole(change, "etcd")).flatMap((member) => entryOf(member) ?? []);
+  if (example === undefined || entryOf(name) !== undefined) return undefined;
   // The member's certificate is valid for both its name and its address.
-  const called = joiningMember(name, world, change).name;
-  const isByName = !isIpLiteral(like.host) && isAddressOf(identityOf(name, change), called) && isHostName(called);
-  return `https://${isByName ? called : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${like.port || etcdPod.port}`;
+  const memberName = joiningMember(name, world, change).name;
+  const isByName =
+    !isIpLiteral(example.host) && isAddressOf(identityOf(name, change), memberName) && isHostName(memberName);
+  return `https://${isByName ? memberName : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${example.port || etcdPod.port}`;
 }
 
 /** Returns the masters whose etcd members must be added to the lists. */
@@ -74,15 +75,15 @@ function namesByKind(name: string, change: Change) {
   const [address = name] = identityOf(name, change).addresses;
   const node = nodeNameOf(name, change);
   // `others` omits a name that equals the Node's name, the declared name or the declared address.
-  const reported = (isOfKind: (word: string) => boolean): string[] => {
+  const reported = (isOfKind: (value: string) => boolean): string[] => {
     const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
     return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
   };
   return {
     declared: [name],
     node: [node],
-    fullHostName: reported((word) => !isIpLiteral(word) && word.includes(".")),
-    shortHostName: reported((word) => !isIpLiteral(word) && !word.includes(".")),
+    fullHostName: reported((value) => !isIpLiteral(value) && value.includes(".")),
+    shortHostName: reported((value) => !isIpLiteral(value) && !value.includes(".")),
     declaredAddress: [address],
     nodeAddress: reported(isIpLiteral),
   };
@@ -92,12 +93,12 @@ function namesByKind(name: string, change: Change) {
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
   const staying = establishedMasters(change);
   const masters = Object.keys(Object.keys(staying).length > 0 ? staying : leavingAs(change, "master"));
-  const theirs = masters.map((master) => namesByKind(master, change));
+  const peerValues = masters.map((master) => namesByKind(master, change));
   const own = namesByKind(name, change);
   const listed = new Set(items.map(canonicalAddress));
-  const hasAny = (words: readonly string[]): boolean => words.some((word) => listed.has(canonicalAddress(word)));
+  const hasAny = (values: readonly string[]): boolean => values.some((value) => listed.has(canonicalAddress(value)));
   const lacking = (Object.keys(own) as (keyof typeof own)[])
-    .filter((kind) => !hasAny(own[kind]) && theirs.every((names) => hasAny(names[kind])))
+    .filter((kind) => !hasAny(own[kind]) && peerValues.every((names) => hasAny(names[kind])))
     .flatMap((kind) => own[kind].slice(0, 1));
   return [...new Set(lacking)];
 }
@@ -114,17 +115,21 @@ export const isNodeRestored = (name: string, { cluster }: World, change: Change)
  * @param copies the newest first
  * @param without applies the retirement's edit
  */
-export function undoByCopy(present: string, copies: readonly string[], without: (text: string) => string): string {
-  if (without(present) !== present) return present;
+export function restoreFromKeptCopy(
+  current: string,
+  copies: readonly string[],
+  without: (text: string) => string,
+): string {
+  if (without(current) !== current) return current;
   for (const copy of copies) {
-    const cut = undefinedIfRefused(() => without(copy)) ?? copy;
-    if (cut === copy) continue;
-    if (cut === present) return copy;
-    const patch = structuredPatch("", "", cut, copy, "", "", { context: 1 });
-    const merged = applyPatch(present, patch);
-    return merged !== false && undefinedIfRefused(() => without(merged)) === present ? merged : present;
+    const edited = undefinedIfRefused(() => without(copy)) ?? copy;
+    if (edited === copy) continue;
+    if (edited === current) return copy;
+    const patch = structuredPatch("", "", edited, copy, "", "", { context: 1 });
+    const merged = applyPatch(current, patch);
+    return merged !== false && undefinedIfRefused(() => without(merged)) === current ? merged : current;
   }
-  return present;
+  return current;
 }
 
 /** Returns the copies of a file that earlier runs kept, newest first. @throws FactsUnavailable if unreadable */
@@ -153,10 +158,10 @@ export function listReturnStep(
 ): Step | undefined {
   if (file === undefined) return undefined;
   const names = Object.keys(withRole(returningHosts(change), role));
-  const without = (text: string): string => names.reduce((now, name) => drop(now, name).text, text);
+  const without = (text: string): string => names.reduce((result, name) => drop(result, name).text, text);
   const copies = keptTextsOf(host, file.path, world).flatMap((copy) => undefinedIfRefused(() => prepare(copy)) ?? []);
   const edit = editOfHostFile(host, file, (text) =>
-    names.reduce((now, name) => add(now, name), undoByCopy(prepare(text), copies, without)),
+    names.reduce((result, name) => add(result, name), restoreFromKeptCopy(prepare(text), copies, without)),
   );
   const title = `put ${Object.keys(returningMasters(change)).join(", ")} back into ${where}`;
   return edit && fileEditStep(host, edit, title, []);
@@ -175,17 +180,17 @@ export interface OwnLists {
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
 /** Compares etcd URLs with the peer's. `lacking` has the missing members, and `stale` the non-members to remove. */
-export function urlDifferences(own: readonly string[], theirs: readonly string[], { name, change }: OwnLists) {
+export function urlDifferences(own: readonly string[], peerValues: readonly string[], { name, change }: OwnLists) {
   const members = Object.keys(hostsOfStayingMembers(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
   // A list without any member reaches etcd in another way, so it is not compared.
-  if (![own, theirs].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
+  if (![own, peerValues].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
     return { lacking: [], stale: [] };
   const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));
   const isStale = (url: string): boolean =>
-    memberAt(url) === undefined && !theirs.map(hostOfUrl).includes(hostOfUrl(url));
+    memberAt(url) === undefined && !peerValues.map(hostOfUrl).includes(hostOfUrl(url));
   return {
-    lacking: theirs.filter((url) => ![undefined, name].includes(memberAt(url)) && !isListed(url)),
+    lacking: peerValues.filter((url) => ![undefined, name].includes(memberAt(url)) && !isListed(url)),
     stale: own.filter(isStale).map((url): HostIdentity => ({ name: hostOfUrl(url), addresses: [] })),
   };
 }

@@ -1,6 +1,6 @@
 /** Matches declared hosts with the members of etcd. */
 import { type MemberAddress, isSurvey, revisionOf } from "../../cluster/etcd/member-survey.ts";
-import type { ObservedMember, RemovalQuestion } from "../../cluster/etcd/quorum.ts";
+import type { ObservedMember, MemberRemovalRequest } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
 import type { EtcdFacts } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
@@ -48,14 +48,14 @@ export function memberOfHost(
   change: KnownHosts,
   members: readonly ListedMember[],
 ): ListedMember | undefined {
-  const fitting = matchingMembers(name, change, members);
-  if (fitting.length > 1)
+  const matching = matchingMembers(name, change, members);
+  if (matching.length > 1)
     throw new Refusal(
       "member-ambiguous",
-      `refusing to choose: ${fitting.length} etcd members fit ${name}: ${fitting.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
+      `refusing to choose: ${matching.length} etcd members fit ${name}: ${matching.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
       { about: name },
     );
-  return fitting[0];
+  return matching[0];
 }
 
 /** Checks whether etcd lists a member for the host. Returns undefined if etcd could not be queried. */
@@ -84,8 +84,8 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
   return etcd.members.map((member) => {
     const name = nameOf.get(member.id) ?? (member.name || member.id);
     const facts = world.hosts[name];
-    const counted = isSurvey(world.survey) ? world.survey.members[name] : undefined;
-    const status = counted?.id === member.id ? counted.status : undefined;
+    const surveyed = isSurvey(world.survey) ? world.survey.members[name] : undefined;
+    const status = surveyed?.id === member.id ? surveyed.status : undefined;
     return {
       name,
       id: member.id,
@@ -103,14 +103,14 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
 }
 
 /** Builds the input for the check of whether the leaving members may be removed. */
-export const removalQuestion = (members: readonly ObservedMember[], change: Change): RemovalQuestion => ({
+export const memberRemovalInput = (members: readonly ObservedMember[], change: Change): MemberRemovalRequest => ({
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),
   acknowledge: change.settings.acknowledge,
-  counted: leavingMembers(change).length > 0 || hasMemberOut(change) ? "etcd member" : "master",
+  counted: leavingMembers(change).length > 0 || hasMasterWithoutEtcd(change) ? "etcd member" : "master",
 });
 
-const hasMemberOut = ({ settings }: Change): boolean => mastersWithoutEtcd(settings).length > 0;
+const hasMasterWithoutEtcd = ({ settings }: Change): boolean => mastersWithoutEtcd(settings).length > 0;
 
 /** Returns an empty string if the value does not look like a version. */
 const versionOf = (status: EndpointStatus | undefined): string =>

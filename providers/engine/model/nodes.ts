@@ -32,14 +32,14 @@ export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
     : change;
 
 /** Sets the hosts' other names, and adds the recorded names of the leaving nodes. */
-export const withNamesOfNodes = <T extends KnownHosts>(change: T, called: Readonly<Record<string, HostNames>>): T =>
+export const withNamesOfNodes = <T extends KnownHosts>(change: T, names: Readonly<Record<string, HostNames>>): T =>
   withHostNames(change, {
-    ...called,
+    ...names,
     ...mapValues(retiredNodeBindings(change), ({ node, others = [] }, name) =>
       isLeavingNode(name, change)
         ? {
             ...(node !== undefined && node !== name && { node }),
-            others: [...new Set([...(called[name]?.others ?? []), ...others])],
+            others: [...new Set([...(names[name]?.others ?? []), ...others])],
           }
         : undefined,
     ),

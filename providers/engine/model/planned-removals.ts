@@ -1,5 +1,5 @@
 /** Finds the references to a leaving host that the resources will remove in this change. */
-import { linesNaming } from "../../cluster/host/patterns.ts";
+import { findMatchingLines } from "../../cluster/host/patterns.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { editsOfStep } from "../pages/steps.ts";
@@ -27,13 +27,13 @@ export function plannedRemoval(
 }
 
 function removedLines({ before, after }: FileReplacement, pattern: string): number[] {
-  const old = before.text.split("\n");
-  const now = after.split("\n");
-  const kept = linesNaming(after, pattern).map((n) => now[n - 1]);
-  const changed = linesNaming(before.text, pattern).filter((n) => {
-    const still = kept.indexOf(old[n - 1]);
-    if (still >= 0) kept.splice(still, 1);
-    return still < 0;
+  const oldLines = before.text.split("\n");
+  const newLines = after.split("\n");
+  const kept = findMatchingLines(after, pattern).map((n) => newLines[n - 1]);
+  const changed = findMatchingLines(before.text, pattern).filter((n) => {
+    const index = kept.indexOf(oldLines[n - 1]);
+    if (index >= 0) kept.splice(index, 1);
+    return index < 0;
   });
   // An edited line that still refers to the host does not count as removed.
   return changed.slice(kept.length);

@@ -94,24 +94,24 @@ export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, l
   ].join(", ");
 
 /** @throws FactsUnavailable if the host could not be queried, so that no plan is based on a guess */
-function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
+function requireFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
   throw new FactsUnavailable(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, {
     about: name,
   });
 }
 
-export const requireMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
+export const requireMasterFacts = (world: World, name: string): MasterFacts => requireFacts(name, world.hosts[name]);
 
 /** Undefined for an unreachable host that is acknowledged as gone, or whose Node (or else member) is removed. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
   if (isAcknowledgedGone(name, world, change)) return undefined;
-  const isIn = leavesAs(name, change, "node")
+  const isInCluster = leavesAs(name, change, "node")
     ? requireClusterFacts(world).nodes.some((node) => node.name === name)
     : hasMember(name, world, change) !== false;
-  return isIn ? answeredFacts<MasterFacts>(name, facts) : undefined;
+  return isInCluster ? requireFacts<MasterFacts>(name, facts) : undefined;
 }
 
 export function requireClusterFacts({ cluster }: World): ClusterFacts {
@@ -122,7 +122,7 @@ export function requireClusterFacts({ cluster }: World): ClusterFacts {
 }
 
 export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
-  const facts = answeredFacts<BalancerFacts>(balancer, world.balancers[balancer]);
+  const facts = requireFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
   const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
   if (facts.config.files.length === 0)
@@ -149,10 +149,10 @@ export const clusterPlans = (change: Change): Planner[] =>
   change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
 
 /** True for an edit that removes no leaving host, such as one that only changes `masterCount`. */
-const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
+const removesNoHost = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
 
 /** Checks, without contacting them, whether the cluster still refers to the leaving hosts. True if unknown. */
-export const isLeftInCluster = (world: World, change: Change): boolean =>
+export const isStillReferenced = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
     const steps = undefinedIfRefused(() =>
       plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
@@ -160,6 +160,6 @@ export const isLeftInCluster = (world: World, change: Change): boolean =>
     // An administrator may have disabled the server, and a pending restart means that the file is clean already.
     return (
       steps === undefined ||
-      steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !isForOthers(step))
+      steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !removesNoHost(step))
     );
   });

@@ -1,18 +1,18 @@
 /** Finds the hosts of a change in a haproxy's pools, checks whether they are in service, and configures its probe. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import type { BalancerProbe } from "../../cluster/haproxy/probe.ts";
+import type { BalancerProbeOptions } from "../../cluster/haproxy/probe.ts";
 import {
   type PoolServer,
   addressesAtBalancer,
   apiThroughBalancer,
   backendOf,
-  isMaintained,
+  isInMaintenance,
   isServerUp,
-  servedAlone,
-  switchableLines,
+  sectionsServedOnlyBy,
+  toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
 import { type HostIdentity, canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
-import { type FileEntry, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import { type ServerFileEntry, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type HaproxySettings, type Settings, haproxiesIn } from "../../formats/settings.ts";
@@ -46,7 +46,7 @@ export const acknowledgedSections = (
   node: HostIdentity,
   change: KnownHosts & { readonly settings: Settings },
 ): string[] =>
-  servedAlone(
+  sectionsServedOnlyBy(
     facts.config,
     node,
     leavingMasters(change).map((name) => identityAtBalancer(facts, name, change)),
@@ -56,7 +56,7 @@ export const balancerProbeOptions = (
   entry: HaproxySettings,
   change: KnownHosts,
   api = apiThroughBalancer(entry),
-): BalancerProbe => ({
+): BalancerProbeOptions => ({
   config: entry.config,
   service: entry.service,
   api,
@@ -69,8 +69,11 @@ export const balancerProbeOptions = (
 export const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, server });
 
 /** Returns each pool in which a leaving node is UP, with the pool's remaining servers that are UP. */
-export function serversBesideNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
-  const linesOf = (names: readonly string[]): FileEntry[] =>
+export function serversSharingNodePools(
+  facts: BalancerFacts,
+  change: Change,
+): { section: string; others: PoolServer[] }[] {
+  const linesOf = (names: readonly string[]): ServerFileEntry[] =>
     names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
   const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
   const sections = new Set(
@@ -79,9 +82,9 @@ export function serversBesideNodes(facts: BalancerFacts, change: Change): { sect
       .map(({ section }) => section),
   );
   if (sections.size === 0) return [];
-  const going = linesOf(Object.keys(leavingAs(change, "master", "node")));
+  const leaving = linesOf(Object.keys(leavingAs(change, "master", "node")));
   const staying = serverEntries(facts.config).filter(
-    (entry) => isUp(entry) && !going.some(({ file, line }) => file === entry.file && line === entry.line),
+    (entry) => isUp(entry) && !leaving.some(({ file, line }) => file === entry.file && line === entry.line),
   );
   return [...sections].map((section) => ({
     section,
@@ -93,11 +96,11 @@ export function serversBesideNodes(facts: BalancerFacts, change: Change): { sect
  * Checks whether the host's servers are disabled, by this program's mark in the files or at run time.
  * @param onlyMarked ignores the runtime state, which an administrator may have set
  */
-export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
+export function isOutOfPool(world: World, change: Change, balancer: string, name: string, onlyMarked = false): boolean {
   const facts = requireBalancerFacts(world, change, balancer);
-  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+  const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
   return lines.some(
-    (entry) => entry.marked || (!byMark && !entry.weightless && isMaintained(facts.stats ?? [], entry)),
+    (entry) => entry.marked || (!onlyMarked && !entry.weightless && isInMaintenance(facts.stats ?? [], entry)),
   );
 }
 

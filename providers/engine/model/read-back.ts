@@ -6,9 +6,9 @@ import type { World } from "./world.ts";
 
 /** Checks whether a newer plan still has this step. Titles are not compared, because they may differ. */
 export const isStillDue = (step: Step, due: readonly Step[]): boolean =>
-  due.some((other) => subjectOf(other) === subjectOf(step));
+  due.some((other) => stepKey(other) === stepKey(step));
 
-function subjectOf(step: Step): string {
+function stepKey(step: Step): string {
   const node = "node" in step ? step.node : "";
   return JSON.stringify([
     step.do,
@@ -30,8 +30,8 @@ function subjectOf(step: Step): string {
 export function faultOnMaster(
   world: World,
   host: string,
-  ask: (facts: MasterFacts) => string | undefined,
+  check: (facts: MasterFacts) => string | undefined,
 ): string | undefined {
   const facts = world.hosts[host];
-  return isReachable(facts) ? ask(facts) : "it cannot be asked";
+  return isReachable(facts) ? check(facts) : "it cannot be asked";
 }

@@ -9,7 +9,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { hasOperation, stayingMasters } from "./change-hosts.ts";
 import { hostsOfStayingMembers, identityOf } from "./identity.ts";
 import { noHostEverLeft } from "./planner.ts";
-import { afterReturn, asJoining } from "./returns.ts";
+import { afterReturn, asRejoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
 
 /** In seconds since the epoch. Undefined if the API is not running, or its start time is unknown. */
@@ -36,7 +36,7 @@ export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited:
     (url) => hostAndPort(url)?.host ?? "",
   );
   if (hosts.length === 0) return false;
-  const after = hasOperation(change, "return") ? asJoining(change) : change;
+  const after = hasOperation(change, "return") ? asRejoining(change) : change;
   const members = Object.keys(hostsOfStayingMembers(after)).map((name) => identityOf(name, after));
   const known = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
   // A list without any member reaches etcd in another way, such as through a proxy.
@@ -55,6 +55,8 @@ export const mastersRestartedAfterReturn = (world: World, change: Change): strin
 /** Returns the masters whose running APIs still list a removed host, because `restart` is `later`. */
 export function mastersAwaitingRestart(world: World, change: Change): string[] {
   if (change.settings.restart === "now") return [];
-  const now = { ...change, settings: { ...change.settings, restart: "now" as const } };
-  return change.planners.masterConfig(world, now).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
+  const restartingNow = { ...change, settings: { ...change.settings, restart: "now" as const } };
+  return change.planners
+    .masterConfig(world, restartingNow)
+    .flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
 }

@@ -9,17 +9,17 @@ import { stayingEtcd } from "./members.ts";
 import type { Change, World } from "./world.ts";
 
 /** Returns `on 2026-12-01`, or `earlier` if the time is unknown. */
-export const retiredWhen = (left = "0"): string =>
+export const formatRetirementDate = (left = "0"): string =>
   left === "0" ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
 
 /** Returns the change in which the returning masters are ordinary staying masters. */
 export function afterReturn(change: Change): Change {
-  const back = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
-  return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...back });
+  const returned = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
+  return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...returned });
 }
 
 /** Like `afterReturn`, but the members of those masters still have to rejoin etcd. */
-export const asJoining = (change: Change): Change =>
+export const asRejoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
 
 /** Returns the archive that still has to be restored on this host. */
@@ -44,7 +44,7 @@ export function withoutLostMember(name: string, world: World, change: Change): W
 }
 
 /** Returns the change that removes the old machine's member. It is replaced, so risks about size are accepted. */
-export function losingMember(name: string, change: Change): Change {
+export function lostMemberRemoval(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
   const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));
   // A half-retired master that returns in the same run still has its member, which counts for the quorum.

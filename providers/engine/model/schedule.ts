@@ -39,4 +39,4 @@ export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStag
 const chainOf = ({ wave, host }: Step): string => wave?.node ?? host;
 
 const areBackups = (chains: readonly (readonly Step[])[]): boolean =>
-  chains.flat().every(({ do: what }) => what === "backup");
+  chains.flat().every(({ do: kind }) => kind === "backup");

@@ -8,7 +8,7 @@ import { isLeavingNode } from "./nodes.ts";
 import type { Change, World } from "./world.ts";
 
 /** True if the host only leaves etcd, and is declared in another role or has a Node. */
-export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
+export const keepsAnotherRole = (name: string, { cluster }: World, change: Change): boolean =>
   !leavesAs(name, change, "master", "node") &&
   (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
 
@@ -22,9 +22,9 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
   return Object.keys(leavingAs(change, "master", "etcd", "node"))
     .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
     .map((name) => {
-      if (staysOtherwise(name, world, change))
+      if (keepsAnotherRole(name, world, change))
         return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
-      const alike = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
-      return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
+      const otherLeaving = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
+      return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...otherLeaving }) };
     });
 }

@@ -1,6 +1,6 @@
 /** Facts that earlier resources of a run pass to later ones. Outputs cannot be used, because a preview has none. */
-import type { ClusterBefore } from "../../cluster/api/facts.ts";
-import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
+import type { InitialClusterState } from "../../cluster/api/facts.ts";
+import type { RecordedLines } from "../../formats/haproxy/remembered-lines.ts";
 import type { Decision } from "../ledger/decision.ts";
 import type { RememberedHosts } from "./world.ts";
 
@@ -12,9 +12,9 @@ export interface SharedFacts {
   /** The identities of the hosts at the last `up`. */
   readonly known: RememberedHosts;
   /** The current or former positions of the server lines, by load balancer. */
-  readonly lines: Readonly<Record<string, KnownLines>>;
+  readonly lines: Readonly<Record<string, RecordedLines>>;
   /** The cluster's state when this run first queried it. */
-  readonly before: ClusterBefore;
+  readonly before: InitialClusterState;
   /** The time of each Node's last kubelet heartbeat, as read after the last restart of an API or flanneld. */
   readonly heard: Readonly<Record<string, number>>;
   /** The labels of the resources that have been checked. */

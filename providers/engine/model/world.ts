@@ -10,14 +10,14 @@ import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { KeptFile } from "../../cluster/host/kept-copies.ts";
-import type { AnsibleAnswer } from "../../cluster/inventory/ansible-check.ts";
+import type { AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { Leftovers } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { type Unknown, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
-import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../formats/haproxy/remembered-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { KnownHosts } from "./change-hosts.ts";
@@ -46,7 +46,7 @@ export interface World {
   /** The resource requests of pods and the capacity of Nodes, if any pods are evicted. */
   readonly room?: CapacityFacts | Unknown;
   /** The current or former positions of the server lines, by load balancer. */
-  readonly knownLines?: Readonly<Record<string, KnownLines>>;
+  readonly knownLines?: Readonly<Record<string, RecordedLines>>;
   /** The places that still refer to the leaving hosts. */
   readonly leftovers?: Leftovers;
   /** /etc/hosts on the declared hosts, if a cleanup is due. */
@@ -56,7 +56,7 @@ export interface World {
   /** The status of all etcd members, queried at the same moment, if a member is to be removed. */
   readonly survey?: MemberSurvey | Unknown;
   /** The result of checking the inventory's planned edit with `ansible-inventory`. */
-  readonly ansible?: AnsibleAnswer;
+  readonly ansible?: AnsibleVerdict;
   /** Facts about masters that are not declared. */
   readonly undeclared?: UndeclaredFacts;
   readonly forReturn?: ReturnFacts;

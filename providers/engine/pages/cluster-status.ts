@@ -20,13 +20,13 @@ import type { Change, World } from "../model/world.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
 /** Example: `masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before`. */
-export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
-  if (!hasOperation(change, "nodeRemoval")) return controlPlaneAfter(world, change, leaving);
+export function describeStatusAfter(world: World, change: Change, leaving: readonly string[]): string {
+  if (!hasOperation(change, "nodeRemoval")) return describeControlPlane(world, change, leaving);
   const { nodes, retired } = nodesInChange(world, change);
-  const isAsBefore =
+  const isUnchanged =
     [leaving, rejoiningMasters(change), adoptedMasters(change), Object.keys(returningHosts(change))].flat().length ===
     0;
-  const masters = isAsBefore ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
+  const masters = isUnchanged ? "masters and etcd as before" : describeControlPlane(world, change, leaving);
   return `nodes ${retired > 0 ? `${nodes} → ` : ""}${nodes - retired} · ${masters}`;
 }
 
@@ -39,29 +39,32 @@ export function nodesInChange(world: World, change: Change): { nodes: number; re
   return { nodes: nodes.length, retired: nodes.filter(({ name }) => isLeavingNode(name, change)).length };
 }
 
-function controlPlaneAfter(world: World, change: Change, leaving: readonly string[]): string {
+function describeControlPlane(world: World, change: Change, leaving: readonly string[]): string {
   const joins = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
-  const back = Object.keys(returningHosts(change)).length;
-  if (leaving.length + joins.length + back === 0) return standingNow(world, change);
-  const stay = stayingMasters(change).length;
-  const etcd = etcdNow(world, change);
-  const go = leaving.filter((name) => leavesAs(name, change, "master")).length;
-  const masters = go + back === 0 ? `masters ${stay}, as before` : `masters ${stay + go} → ${stay + back}`;
+  const returning = Object.keys(returningHosts(change)).length;
+  if (leaving.length + joins.length + returning === 0) return describeCurrentStatus(world, change);
+  const staying = stayingMasters(change).length;
+  const etcd = currentEtcdMembers(world, change);
+  const retiring = leaving.filter((name) => leavesAs(name, change, "master")).length;
+  const masters =
+    retiring + returning === 0
+      ? `masters ${staying}, as before`
+      : `masters ${staying + retiring} → ${staying + returning}`;
   if (etcd === undefined) return masters;
   const after = [
     ...etcd.filter(({ name }) => !isLeaving(name, change) && !joins.includes(name)),
     ...joins.map(() => ({ started: true, healthy: true, learner: false })),
   ];
   // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
-  const [was, is] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
-  const compared = was === is ? "as before" : `${mayFail(was)} before`;
-  return `${masters} · etcd ${healthyOf(etcd)} healthy → ${after.length}: ${mayFail(is)} may fail, ${compared}`;
+  const [oldTolerance, newTolerance] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
+  const compared = oldTolerance === newTolerance ? "as before" : `${formatTolerance(oldTolerance)} before`;
+  return `${masters} · etcd ${formatHealthy(etcd)} healthy → ${after.length}: ${formatTolerance(newTolerance)} may fail, ${compared}`;
 }
 
-const mayFail = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(n));
+const formatTolerance = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(n));
 
-export function standingNow(world: World, change: Change): string {
-  const etcd = etcdNow(world, change);
+export function describeCurrentStatus(world: World, change: Change): string {
+  const etcd = currentEtcdMembers(world, change);
   const masters = stayingMasters(change);
   const degraded = new Set(findMasterFaults(world, change).map(({ master }) => master)).size;
   const cordoned = cordonedMasters(world, change);
@@ -69,16 +72,16 @@ export function standingNow(world: World, change: Change): string {
   const cordons = cordoned.length === 0 ? "" : ` (${unschedulable} cordoned)`;
   const nodes = ifReachable(world.cluster)?.nodes ?? [];
   const parts = [`${masters.length - degraded} of ${pluralize(masters.length, "master")} ready${cordons}`];
-  if (etcd !== undefined) parts.push(`etcd ${healthyOf(etcd)} healthy`);
+  if (etcd !== undefined) parts.push(`etcd ${formatHealthy(etcd)} healthy`);
   if (nodes.length > 0)
     parts.push(`${nodes.filter((node) => node.ready).length} of ${pluralize(nodes.length, "node")} ready`);
   return parts.join(", ");
 }
 
-export function etcdNow(world: World, change: Change): readonly ObservedMember[] | undefined {
+export function currentEtcdMembers(world: World, change: Change): readonly ObservedMember[] | undefined {
   const view = stayingEtcd(world, change);
   return view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
 }
 
-const healthyOf = (members: readonly ObservedMember[]): string =>
+const formatHealthy = (members: readonly ObservedMember[]): string =>
   `${members.filter(({ healthy }) => healthy).length} of ${members.length}`;

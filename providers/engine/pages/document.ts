@@ -14,8 +14,8 @@ import {
   stayingAs,
 } from "../model/change-hosts.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
-import { etcdNow } from "./cluster-status.ts";
-import { type Plan, dependentsInChange, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { currentEtcdMembers } from "./cluster-status.ts";
+import { type Plan, dependentsInChange, newlyLeavingHosts, goneMasterWarnings, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 import { diffInStep, editsOfStep } from "./steps.ts";
 
@@ -84,18 +84,19 @@ export type PlanDocument = z.infer<typeof planSchema>;
 export type StepDocument = z.infer<typeof stepSchema>;
 
 /** Returns a suffix such as `; undone by putting the line back`, or an empty string. */
-export const wayBackIn = ({ goingBack }: PlanDocument): string => (goingBack === undefined ? "" : `; ${goingBack}`);
+export const formatUndoHint = ({ goingBack }: PlanDocument): string =>
+  goingBack === undefined ? "" : `; ${goingBack}`;
 
-export function planDocument(plan: Plan, made: Date): PlanDocument {
+export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
   const outline = outlineOf(plan);
   const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
-  const safe = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
+  const escapeAll = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
   return {
     format: 1,
     plan: planHash(outline),
-    made: made.toISOString(),
+    made: createdAt.toISOString(),
     title,
-    ...(warnings.length > 0 && { warnings: safe(warnings) }),
+    ...(warnings.length > 0 && { warnings: escapeAll(warnings) }),
     standing,
     seconds: Math.round(seconds),
     ...(restoreFrom === undefined ? {} : { restoreFrom }),
@@ -105,12 +106,12 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
       what: escapeControls(brief.what),
       on: escapeControls(brief.on),
       seconds: Math.round(seconds),
-      open: safe(open),
+      open: escapeAll(open),
       steps: steps.map((step) => ({
         host: step.host,
         title: escapeControls(step.title),
-        commands: safe(step.commands ?? []),
-        notes: safe(step.notes ?? []),
+        commands: escapeAll(step.commands ?? []),
+        notes: escapeAll(step.notes ?? []),
         files: editsOfStep(step).map((edit) => ({
           path: edit.before.path,
           before: edit.before.sha256,
@@ -120,14 +121,18 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
       })),
     })),
     accepted: [...accepted],
-    leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...(plan.degraded ?? []), ...plan.left]),
-    toKnow: safe([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
+    leftToYou: escapeAll([
+      ...goneMasterWarnings(plan).map((what) => `never ${what}`),
+      ...(plan.degraded ?? []),
+      ...plan.left,
+    ]),
+    toKnow: escapeAll([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
   };
 }
 
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
-  const members = etcdNow(world, change) ?? [];
-  const leaving = leavingNow(onlyLeavingAs(change, "master"), before);
+  const members = currentEtcdMembers(world, change) ?? [];
+  const leaving = newlyLeavingHosts(onlyLeavingAs(change, "master"), before);
   const [membersLeave, membersJoin] = [
     leavingMembers(change),
     [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))],

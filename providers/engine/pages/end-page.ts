@@ -2,9 +2,9 @@
 import { formatDuration } from "../../formats/text/duration.ts";
 import { ownCommand } from "../../formats/text/own-command.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
-import { pluralize, firstItems, labelledItems } from "./layout.ts";
+import { pluralize, truncateItems, labelledItems } from "./layout.ts";
 
-export interface RunEnd {
+export interface RunSummaryInput {
   readonly retired: readonly string[];
   readonly adopted: readonly string[];
   readonly retiredNodes?: readonly string[];
@@ -36,46 +36,46 @@ export interface RunEnd {
 }
 
 /** The maximum number of items that each list shows. Further items are only counted. */
-const mostShown = 2;
+const maxShown = 2;
 
-export function endPage(end: RunEnd): string {
-  const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = end;
-  const nodes = end.retiredNodes ?? [];
+export function renderRunSummary(summary: RunSummaryInput): string {
+  const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = summary;
+  const nodes = summary.retiredNodes ?? [];
   const done = [
-    ...inState(end.added ?? [], "adopted"),
-    ...inState([...retired, ...(nodes.length > mostShown ? [] : nodes)], "retired"),
-    ...(nodes.length > mostShown ? [`${nodes.length} nodes are retired`] : []),
-    ...inState(end.outOfEtcd ?? [], "out of etcd"),
-    ...inState(end.joined ?? [], "in etcd again"),
-    ...inState(end.returned ?? [], "back"),
+    ...describeHosts(summary.added ?? [], "adopted"),
+    ...describeHosts([...retired, ...(nodes.length > maxShown ? [] : nodes)], "retired"),
+    ...(nodes.length > maxShown ? [`${nodes.length} nodes are retired`] : []),
+    ...describeHosts(summary.outOfEtcd ?? [], "out of etcd"),
+    ...describeHosts(summary.joined ?? [], "in etcd again"),
+    ...describeHosts(summary.returned ?? [], "back"),
   ];
-  const otherwise = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "mended what had changed";
-  const who = done.join("; ") || otherwise;
+  const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "mended what had changed";
+  const headline = done.join("; ") || fallback;
   const followUp = summarizeFollowUp(reports);
-  const behind = Object.entries(leftBehind).map(([host, why]) => `${host}: ${why}`);
+  const skipped = Object.entries(leftBehind).map(([host, reason]) => `${host}: ${reason}`);
   return [
-    `${who}: ${pluralize(steps, "step")} in ${formatDuration(seconds)}`,
+    `${headline}: ${pluralize(steps, "step")} in ${formatDuration(seconds)}`,
     `  ${standing}`,
-    ...degradedLines(end.degraded ?? []),
+    ...degradedLines(summary.degraded ?? []),
     ...labelledItems("not well", troubles),
-    ...labelledItems("notes", end.notes ?? []),
+    ...labelledItems("notes", summary.notes ?? []),
     ...labelledItems("never", never),
-    ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, `\`${reportHint}\``)),
+    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxShown, `\`${reportHint}\``)),
     ...labelledItems("backups", backups === undefined ? [] : [backups]),
-    ...labelledItems("left behind", firstItems(behind, mostShown, "the next `pulumi up` does them all")),
+    ...labelledItems("left behind", truncateItems(skipped, maxShown, "the next `pulumi up` does them all")),
     ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `details: \`${reportHint}\``], 2),
   ].join("\n");
 }
 
 export const degradedLines = (faults: readonly string[]): string[] =>
-  labelledItems("degraded", firstItems(faults, mostShown, `\`${ownCommand("doctor")}\` lists all`));
+  labelledItems("degraded", truncateItems(faults, maxShown, `\`${ownCommand("doctor")}\` lists all`));
 
-const inState = (names: readonly string[], state: string): string[] =>
+const describeHosts = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
 
 const reportHint = ownCommand("report");
 
 /** The result of the final verification of the cluster. */
-export interface ClusterProof {
+export interface ClusterVerification {
   readonly troubles: readonly string[];
 }

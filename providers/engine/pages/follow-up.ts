@@ -20,18 +20,18 @@ export const credentialsToHandle = ({ credentials }: RetirementRecord): KeptCred
 export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const records = reports.map(({ record }) => record);
   const findings = reports.flatMap((report) => report.findings).filter(({ isHarmless }) => !isHarmless);
-  const places = [...groupBy(findings, ({ what }) => what)].map(([what, some]) => {
-    const hosts = new Set(some.flatMap(({ on }) => (on === "the cluster" ? [] : [on])));
+  const places = [...groupBy(findings, ({ what }) => what)].map(([what, group]) => {
+    const hosts = new Set(group.flatMap(({ on }) => (on === "the cluster" ? [] : [on])));
     return hosts.size === 0 ? what : `${what} on ${pluralize(hosts.size, "host")}`;
   });
   const credentials = records.flatMap((record) => (record.reachable ? credentialsToHandle(record) : []));
   const byVerb = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
-  const gone = records.filter(({ reachable }) => !reachable).length;
+  const unreachable = records.filter(({ reachable }) => !reachable).length;
   const tasks = [
-    ...[...byVerb].map(([verb, some]) => `${verb} ${pluralize(some.length, "credential")}`),
-    ...(gone === 0
+    ...[...byVerb].map(([verb, group]) => `${verb} ${pluralize(group.length, "credential")}`),
+    ...(unreachable === 0
       ? []
-      : [`wipe the ${gone === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
+      : [`wipe the ${unreachable === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
     ...(places.length === 0 ? [] : [`edit ${truncatedList(places, 1)}`]),
     ...(records.some(({ notSwept }) => notSwept.length > 0) ? ["search the places that were skipped"] : []),
   ];

@@ -4,12 +4,12 @@
 export const pageColumns = 75;
 
 /** Splits text into words. A command in backticks stays in one piece, so that it can be copied. */
-const unbrokenPieces = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ?? [];
+const splitWords = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ?? [];
 
 /** A word or command that is longer than `width` gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
-  for (const piece of unbrokenPieces(text)) {
+  for (const piece of splitWords(text)) {
     const line = lines.at(-1);
     if (line === undefined || line.length + 1 + piece.length > width) lines.push(piece);
     else lines[lines.length - 1] = `${line} ${piece}`;
@@ -18,19 +18,19 @@ export function wrapText(text: string, width: number): string[] {
 }
 
 /** Truncates to `limit` lines, and ends the last line with an ellipsis if any were dropped. */
-export function firstLines(lines: readonly string[], most: number, width: number): string[] {
-  if (lines.length <= most) return [...lines];
-  const last = unbrokenPieces(lines[most - 1] ?? "");
+export function truncateLines(lines: readonly string[], limit: number, width: number): string[] {
+  if (lines.length <= limit) return [...lines];
+  const last = splitWords(lines[limit - 1] ?? "");
   while (last.length > 0 && last.join(" ").length + 2 > width) last.pop();
-  return [...lines.slice(0, most - 1), [...last, "…"].join(" ")];
+  return [...lines.slice(0, limit - 1), [...last, "…"].join(" ")];
 }
 
 /** Lists items beside a label, with at most `limit` lines each. A line that is too long is indented less. */
-export function labelledItems(label: string, items: readonly string[], most = Infinity): string[] {
+export function labelledItems(label: string, items: readonly string[], limit = Infinity): string[] {
   const [margin, hanging] = [18, 2];
   const width = pageColumns - margin - hanging;
   const lines = items.flatMap((item) =>
-    firstLines(wrapText(item, width), most, width).map((line, at) => {
+    truncateLines(wrapText(item, width), limit, width).map((line, at) => {
       const indent = at === 0 ? margin : margin + hanging;
       return " ".repeat(Math.max(6, Math.min(indent, pageColumns - line.length))) + line;
     }),
@@ -52,18 +52,18 @@ export const pluralize = (n: number, singular: string, plural = `${singular}s`):
   `${n} ${n === 1 ? singular : plural}`;
 
 /** Formats an ISO 8601 time as `2026-11-24 02:00 UTC`. */
-export const minuteInUtc = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
+export const formatUtcMinute = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
 
 /** Returns the number of whole days between two ISO 8601 times. */
 export const daysBetween = (from: string, to: string): number =>
   Math.floor((Date.parse(to) - Date.parse(from)) / 86_400_000);
 
 /** Formats a wrapped bullet list. @param indent the number of columns before the dash */
-export const dashedItems = (items: readonly string[], indent: number): string[] =>
+export const wrapBullets = (items: readonly string[], indent: number): string[] =>
   items.flatMap((item) =>
     wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
   );
 
 /** Truncates a list, and adds a count of the omitted items. @param rest where the full list can be found */
-export const firstItems = (items: readonly string[], most: number, rest: string): string[] =>
-  items.length <= most ? [...items] : [...items.slice(0, most), `and ${items.length - most} more: ${rest}`];
+export const truncateItems = (items: readonly string[], limit: number, rest: string): string[] =>
+  items.length <= limit ? [...items] : [...items.slice(0, limit), `and ${items.length - limit} more: ${rest}`];

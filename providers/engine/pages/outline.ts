@@ -2,7 +2,7 @@
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { balancerTurns } from "../lifecycle/declared-resources.ts";
+import { balancerBatches } from "../lifecycle/declared-resources.ts";
 import {
   adoptedMasters,
   hasOperation,
@@ -21,11 +21,11 @@ import {
 } from "../model/change-hosts.ts";
 import { nodeNameOf } from "../model/identity.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
-import { retiredWhen } from "../model/returns.ts";
+import { formatRetirementDate } from "../model/returns.ts";
 import { scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
-import { nodesInChange, standingAfter } from "./cluster-status.ts";
+import { nodesInChange, describeStatusAfter } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
 /** A resource's line in the plan: its action in a word or two (`what`), and the target (`on`). */
@@ -90,16 +90,16 @@ export interface Outline {
 export function outlineOf(plan: Plan): Outline {
   const { world, change, before } = plan;
   const parts = outlineParts(plan);
-  const leaving = leavingNow(change, before);
+  const leaving = newlyLeavingHosts(change, before);
   const last = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
   return {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
     warnings: parts.length === 0 ? [] : nodeWarnings(plan),
-    standing: standingAfter(world, change, leaving),
+    standing: describeStatusAfter(world, change, leaving),
     parts,
-    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsSideBySide(plan),
+    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsInParallel(plan),
     restoreFrom: last < 0 ? undefined : last + 1,
-    goingBack: howToGoBack(plan, leaving),
+    goingBack: describeUndo(plan, leaving),
     accepted:
       leaving.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
         ? []
@@ -116,7 +116,7 @@ function nodeWarnings({ world, change }: Plan): string[] {
   return [`This change retires ${share}. If that is not intended, check the indentation in openshift-masters:nodes.`];
 }
 
-function howToGoBack({ world, change }: Plan, leaving: readonly string[]): string {
+function describeUndo({ world, change }: Plan, leaving: readonly string[]): string {
   const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
   if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "given up by deleting its line";
   if (hasOperation(change, "return"))
@@ -127,18 +127,18 @@ function howToGoBack({ world, change }: Plan, leaving: readonly string[]): strin
   if (masters.some((name) => isAcknowledgedGone(name, world, change)))
     return "going back takes that machine, or a new one";
   if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
-  const isByKey = leaving.every((name) => staysAs(name, change, "master"));
-  return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
+  const isByEtcdSetting = leaving.every((name) => staysAs(name, change, "master"));
+  return isByEtcdSetting ? "undone by taking `etcd: false` out again" : "going back takes a new member";
 }
 
 /** Returns the hosts that this change removes, without those that were retired earlier. */
-export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] => [
+export const newlyLeavingHosts = (change: Change, before: HostAddresses | undefined): string[] => [
   ...leavingMasters(change).filter((name) => before === undefined || name in before),
   ...leavingMembers(change),
 ];
 
 /** Returns the masters that this change adds to an existing stack. */
-export const adoptedNow = (change: Change, before: HostAddresses | undefined): string[] =>
+export const newlyAdoptedMasters = (change: Change, before: HostAddresses | undefined): string[] =>
   stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
 
 /** Describes what depends on the retired hosts. A check that failed for several hosts is listed once. */
@@ -147,7 +147,7 @@ export const dependentsInChange = (change: Change): string[] => [
 ];
 
 /** Returns a warning for each master that is acknowledged as gone, because its disk can still start a master. */
-export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
+export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
   leavingMasters(change)
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
@@ -156,52 +156,58 @@ export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): s
     );
 
 /** Describes the earlier retirements whose leftovers this plan removes, grouped by the hosts that it edits. */
-export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
+export function describeEarlierLeftovers({
+  change,
+  before,
+  parts,
+}: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
-  const now = leavingNow(change, before);
+  const leaving = newlyLeavingHosts(change, before);
   const earlier = new Set(
     steps
       .flatMap(({ takesOut = [] }) => takesOut)
-      .filter((name) => !now.includes(name) && !isLeavingNode(name, change)),
+      .filter((name) => !leaving.includes(name) && !isLeavingNode(name, change)),
   );
-  const hostsNaming = (name: string): string =>
+  const editedHosts = (name: string): string =>
     formatHosts(
       steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
       change,
     );
-  return [...groupBy(earlier, hostsNaming)].map(
+  return [...groupBy(earlier, editedHosts)].map(
     ([hosts, names]) =>
       `${truncatedList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
   );
 }
 
 function headline({ change, before }: Plan, leaving: readonly string[]): string {
-  const named = (name: string): string =>
+  const withAddress = (name: string): string =>
     `${name} (${(leavingHosts(change)[name] ?? stayingHosts(change)[name])?.address ?? ""})`;
   const retiring = leaving.filter((name) => retiringHosts(change).includes(name));
-  const asWhat = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
-  const out = leaving.filter((name) => !retiring.includes(name));
-  const adopted = adoptedNow(change, before);
+  const roleSuffix = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
+  const onlyLeavingEtcd = leaving.filter((name) => !retiring.includes(name));
+  const adopted = newlyAdoptedMasters(change, before);
   const all = [
     ...(adopted.length === 0 ? [] : [`Adopt ${adopted.join(", ")}`]),
-    ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
+    ...(retiring.length === 0
+      ? []
+      : [`Retire ${retiring.map((name) => withAddress(name) + roleSuffix(name)).join(", ")}`]),
     ...nodesHeadline(change),
-    ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
-    ...rejoiningMasters(change).map((name) => `Join ${named(name)} to etcd again`),
+    ...onlyLeavingEtcd.map((name) => `Take ${withAddress(name)} out of etcd: it stays a master`),
+    ...rejoiningMasters(change).map((name) => `Join ${withAddress(name)} to etcd again`),
     ...Object.entries(returningHosts(change)).map(
       ([name, { address, left, wasOut, anew }]) =>
-        `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${retiredWhen(left)}`}`,
+        `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${formatRetirementDate(left)}`}`,
     ),
   ];
   if (all.length > 0) return all.join(". ");
-  const stays = stayingMasters(change);
-  if (before === undefined) return `Adopt ${pluralize(stays.length, "master")}: nothing is changed but the backups`;
+  const staying = stayingMasters(change);
+  if (before === undefined) return `Adopt ${pluralize(staying.length, "master")}: nothing is changed but the backups`;
   return "Mend what is not as it was left";
 }
 
 /** Limits on the list of nodes in a headline: the number of nodes, and the length in characters. */
-const mostNodesListed = 40;
-const longestNodeList = 450;
+const maxNodesListed = 40;
+const maxNodeListLength = 450;
 
 /** Hosts whose Node has a different name come first, because an outdated line may refer to the wrong Node. */
 function nodesHeadline(change: Change): string[] {
@@ -216,23 +222,23 @@ function nodesHeadline(change: Change): string[] {
   }
   const short = formatHosts(names, change).split(", ");
   const items = names.map((name, at) => `${short[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
-  let most = mostNodesListed;
-  while (most > 1 && truncatedList(items, most).length > longestNodeList) most -= 1;
-  return [`Retire ${names.length} nodes: ${truncatedList(items, most)}`];
+  let limit = maxNodesListed;
+  while (limit > 1 && truncatedList(items, limit).length > maxNodeListLength) limit -= 1;
+  return [`Retire ${names.length} nodes: ${truncatedList(items, limit)}`];
 }
 
 function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {
   const isDue = ({ steps, open = [] }: PlannedPart): boolean => steps.length + open.length > 0;
   const types = [...new Set(parts.filter(isDue).map(({ type }) => type))];
   const lines = types.flatMap((type) => linesOfParts(parts.filter((part) => part.type === type)));
-  return lines.map((some): OutlinePart => {
-    const [steps, open] = [some.flatMap((part) => part.steps), some.flatMap((part) => part.open ?? [])];
+  return lines.map((group): OutlinePart => {
+    const [steps, open] = [group.flatMap((part) => part.steps), group.flatMap((part) => part.open ?? [])];
     const [first = ""] = [...steps.map(({ title }) => title), ...open];
-    const brief = (steps.length > 0 ? some[0]?.summarize?.(steps, world, change) : undefined) ?? {
+    const brief = (steps.length > 0 ? group[0]?.summarize?.(steps, world, change) : undefined) ?? {
       what: "go on",
       on: first,
     };
-    const seconds = secondsForParts(some, { change, secondsOf });
+    const seconds = secondsForParts(group, { change, secondsOf });
     return { brief, steps, open, seconds };
   });
 }
@@ -250,13 +256,13 @@ function secondsForParts(
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
 ): number {
   const seconds = new Map(parts.map(({ steps }) => [steps[0]?.host, secondsForSteps(steps, change, secondsOf)]));
-  if (parts.length < 2) return sumOf([...seconds.values()], (some) => some);
-  const turns = balancerTurns(Object.keys(change.settings.loadBalancers), change.settings);
-  return sumOf(turns, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
+  if (parts.length < 2) return sumOf([...seconds.values()], (group) => group);
+  const batches = balancerBatches(Object.keys(change.settings.loadBalancers), change.settings);
+  return sumOf(batches, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
 }
 
 /** Returns the time that is saved by running resources in parallel. */
-function secondsSideBySide(plan: Plan): number {
+function secondsInParallel(plan: Plan): number {
   const secondsOfType = (wanted: string): number =>
     secondsForParts(
       plan.parts.filter(({ type }) => type === wanted),

@@ -6,23 +6,23 @@ import { editsOfStep } from "./steps.ts";
 
 /** Returns a hash like `7f3a-91c2-0b5d` of the steps and their order. Values that change on their own are omitted. */
 export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
-  const hash = sha256Hex(JSON.stringify([title, accepted, parts.map(essenceOf)]));
+  const hash = sha256Hex(JSON.stringify([title, accepted, parts.map(hashInputOf)]));
   return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
 };
 
-function essenceOf({ steps, open }: OutlinePart): object {
-  const each = steps.map((step) =>
+function hashInputOf({ steps, open }: OutlinePart): object {
+  const stepKeys = steps.map((step) =>
     JSON.stringify([
       step.host,
-      lasting(step, step.title),
-      (step.commands ?? []).map((command) => lasting(step, command)),
+      stableText(step, step.title),
+      (step.commands ?? []).map((command) => stableText(step, command)),
       editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, sha256Hex(after)]),
     ]),
   );
   // The order of API restarts is ignored, because it depends on which master leads the controllers.
-  return [open, steps.some((step) => step.do === "restart-master") ? each.toSorted() : each];
+  return [open, steps.some((step) => step.do === "restart-master") ? stepKeys.toSorted() : stepKeys];
 }
 
 /** Masks etcd's revision, which changes with every write. */
-const lasting = (step: Step, text: string): string =>
+const stableText = (step: Step, text: string): string =>
   step.do === "snapshot" ? text.replaceAll(step.revision, "…") : text;

@@ -2,14 +2,14 @@
 import { formatDuration } from "../../formats/text/duration.ts";
 import { hasOperation } from "../model/change-hosts.ts";
 import { degradedLines } from "./end-page.ts";
-import { firstItems, firstLines, labelledItems, pageColumns, wrapText } from "./layout.ts";
-import { type Plan, dependentsInChange, neverAgain, outlineOf } from "./outline.ts";
+import { truncateItems, truncateLines, labelledItems, pageColumns, wrapText } from "./layout.ts";
+import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
 
 const numberWidth = 4;
 const whatWidth = 14;
 const timeWidth = 8;
 
-const hanging = (text: string): string[] =>
+const wrapHanging = (text: string): string[] =>
   wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
 
 /** The page has at most 40 lines of 80 columns. */
@@ -26,27 +26,27 @@ export function planPage(plan: Plan, footer?: string): string {
   const tableOf = (rows: number): string[] =>
     parts.flatMap(({ brief, seconds }, at) => {
       const width = pageColumns - numberWidth - whatWidth - timeWidth;
-      const on = firstLines(wrapText(brief.on, width), rows, width);
+      const on = truncateLines(wrapText(brief.on, width), rows, width);
       return on.map((text, row) =>
         row === 0
           ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
           : `${" ".repeat(numberWidth + whatWidth)}${text}`,
       );
     });
-  const below = (most: number): string[] => [
-    ...labelledItems("accepted", accepted.length === 0 ? [] : [accepted.join(", ")], most),
-    ...labelledItems("left to you", left, most),
-    ...labelledItems("to know", notes, most),
+  const optionalItems = (maxLines: number): string[] => [
+    ...labelledItems("accepted", accepted.length === 0 ? [] : [accepted.join(", ")], maxLines),
+    ...labelledItems("left to you", left, maxLines),
+    ...labelledItems("to know", notes, maxLines),
   ];
-  const vital = [
-    ...labelledItems("never", neverAgain(plan)),
+  const requiredItems = [
+    ...labelledItems("never", goneMasterWarnings(plan)),
     ...degradedLines(degraded),
-    ...labelledItems("dependents", firstItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
+    ...labelledItems("dependents", truncateItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
     ...labelledItems("room", plan.room ?? [], 4),
   ];
   const head = [
-    ...hanging(title),
-    ...warnings.flatMap((warning) => ["", ...hanging(`Warning: ${warning}`)]),
+    ...wrapHanging(title),
+    ...warnings.flatMap((warning) => ["", ...wrapHanging(`Warning: ${warning}`)]),
     "",
     ...(hasOperation(plan.change, "nodeRemoval") ? wrapText(standing, pageColumns - 4) : [standing]).map(
       (line) => `    ${line}`,
@@ -54,13 +54,13 @@ export function planPage(plan: Plan, footer?: string): string {
     `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];
-  const roomBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - vital.length;
-  const table = roomBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
-  const room = roomBelow(table);
+  const freeLinesBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - requiredItems.length;
+  const table = freeLinesBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
+  const freeLines = freeLinesBelow(table);
   // Show as many lines of each item as fit on the page.
-  const all = [Infinity, 4, 3, 2].map(below).find((lines) => lines.length <= room) ?? below(1);
-  const rest = all.length > room ? [...all.slice(0, Math.max(0, room - 1)), "                  …"] : all;
-  const shown = [...vital, ...rest];
+  const all = [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= freeLines) ?? optionalItems(1);
+  const rest = all.length > freeLines ? [...all.slice(0, Math.max(0, freeLines - 1)), "                  …"] : all;
+  const shown = [...requiredItems, ...rest];
   return [
     ...head,
     ...table,

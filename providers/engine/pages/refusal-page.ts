@@ -3,7 +3,7 @@ import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts
 import { pluralize } from "./layout.ts";
 
 /** With many hosts, one cause may produce hundreds of reasons. Reasons with a risk are exempt from this limit. */
-const mostReasons = 12;
+const maxReasons = 12;
 
 /**
  * @param reasons in the order in which they must be fixed
@@ -11,7 +11,7 @@ const mostReasons = 12;
  */
 export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
   // The `acknowledge` line must be complete, and must not accept a risk that the page does not show.
-  const shown = reasons.filter(({ risks }, at) => at < mostReasons || risks.length > 0);
+  const shown = reasons.filter(({ risks }, at) => at < maxReasons || risks.length > 0);
   const hidden = reasons.length - shown.length;
   const more = hidden > 0 ? [`  … and ${pluralize(hidden, "more reason")}`] : [];
   const [only = ""] = refusalTexts(shown);

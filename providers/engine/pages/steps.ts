@@ -1,7 +1,7 @@
 /** Renders steps as a numbered list with commands and unified diffs. Possible secrets are masked. */
 import { createTwoFilesPatch } from "diff";
 import type { FileReplacement } from "../../formats/facts.ts";
-import { inventoryDiffOf } from "../../formats/inventory/masked-diff.ts";
+import { formatInventoryDiff } from "../../formats/inventory/masked-diff.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { Step } from "../model/step.ts";
@@ -10,14 +10,14 @@ import type { Step } from "../model/step.ts";
 function maskLines(lines: readonly string[]): string[] {
   const shown: string[] = [];
   const hide = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
-  let inside = false;
+  let isInKey = false;
   for (const [at, line] of lines.entries()) {
     const isHeader = line.startsWith("@@");
-    inside = !isHeader && (inside || line.includes("-----BEGIN"));
-    shown.push(isHeader ? line : maskLine(cutLine(line, 2000)));
-    if (inside) hide(at);
+    isInKey = !isHeader && (isInKey || line.includes("-----BEGIN"));
+    shown.push(isHeader ? line : maskLine(truncateLine(line, 2000)));
+    if (isInKey) hide(at);
     if (!line.includes("-----END")) continue;
-    inside = false;
+    isInKey = false;
     for (let above = at; above === at || !/^@@|-----END/.test(lines[above] ?? "@@"); above -= 1) {
       hide(above);
       if (lines[above]?.includes("-----BEGIN") === true) break;
@@ -33,11 +33,12 @@ export function diffOf(edit: FileReplacement): string {
   const [from = "", to = "", ...rest] = patch
     .split("\n")
     .filter((line) => line !== "" && !/^(Index: |===|\\ No newline)/.test(line));
-  return [from.trimEnd(), to.trimEnd(), ...maskLines(rest).map((line) => cutLine(line, 500))]
+  return [from.trimEnd(), to.trimEnd(), ...maskLines(rest).map((line) => truncateLine(line, 500))]
     .map((line) => escapeControls(line))
     .join("\n");
 }
-const cutLine = (line: string, most: number): string => (line.length > most ? `${line.slice(0, most)}…` : line);
+const truncateLine = (line: string, maxLength: number): string =>
+  line.length > maxLength ? `${line.slice(0, maxLength)}…` : line;
 
 export const editsOfStep = (step: Step): readonly FileReplacement[] =>
   "edit" in step ? [step.edit] : "edits" in step ? step.edits : [];
@@ -46,7 +47,7 @@ export const editsOfStep = (step: Step): readonly FileReplacement[] =>
 export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
 
 export const diffInStep = (step: Step, edit: FileReplacement): string =>
-  (step.do === "edit-inventory" ? inventoryDiffOf : diffOf)(edit);
+  (step.do === "edit-inventory" ? formatInventoryDiff : diffOf)(edit);
 
 export function renderSteps(steps: readonly Step[]): string {
   return steps
@@ -62,11 +63,11 @@ export function renderSteps(steps: readonly Step[]): string {
 }
 
 /** Describes a due step for `pulumi refresh`: what differs on the host, and what the next `up` will do. */
-export function driftOfStep(step: Step): string {
-  const differs = differenceOnHost(step);
-  return differs === undefined
+export function describeStepDrift(step: Step): string {
+  const difference = differenceOnHost(step);
+  return difference === undefined
     ? `something is not done yet; \`pulumi up\` will do it: ${stepLabel(step)}`
-    : `${differs}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
+    : `${difference}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
 }
 
 /** Returns undefined for the steps of an unfinished retirement. */

@@ -4,7 +4,7 @@
  */
 import { canonicalAddress } from "../addresses.ts";
 import { mapValues } from "../collections.ts";
-import { appendItem, dropItems, effectiveAssignment, itemsOf, setValue } from "../shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, splitItems, setValue } from "../shell-assignments.ts";
 import { systemdAssignment } from "../systemd-assignments.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -41,9 +41,9 @@ export function hostAndPort(url: string): { host: string; port: string } | undef
  * Returns the entries of ETCD_INITIAL_CLUSTER in file order, or an empty list if it is not set.
  * @throws Refusal with the line number if an entry is not `name=url`
  */
-export function initialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
+export function parseInitialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
   const assignment = readers[reader](conf, KEY);
-  return itemsOf(assignment?.value ?? "").map((item) => parseInitialMember(item, assignment?.line ?? 0));
+  return splitItems(assignment?.value ?? "").map((item) => parseInitialMember(item, assignment?.line ?? 0));
 }
 
 /**
@@ -59,8 +59,10 @@ export function dropMember(
   const assignment = readers[reader](conf, KEY);
   if (assignment === undefined) return { text: conf, dropped: [] };
   const { line } = assignment;
-  const isMembers = memberMatcher(member, initialCluster(conf, reader), line);
-  const { text, dropped, left } = dropItems(conf, assignment, (item) => isMembers(parseInitialMember(item, line)));
+  const belongsToMember = memberMatcher(member, parseInitialCluster(conf, reader), line);
+  const { text, dropped, left } = dropItems(conf, assignment, (item) =>
+    belongsToMember(parseInitialMember(item, line)),
+  );
   if (dropped.length > 0 && left.length === 0) {
     throw new Refusal(
       "last-initial-member",
@@ -71,30 +73,30 @@ export function dropMember(
 }
 
 /** The maximum number of keys that are read from one file. etcd has about 70. */
-const mostSettings = 200;
+const maxSettings = 200;
 
 /** Returns every `ETCD_…` variable that the file sets. @throws Refusal if a value is not a plain literal */
-export function etcdSettingsIn(conf: string, reader: ConfReader): Record<string, string> {
+export function parseEtcdSettings(conf: string, reader: ConfReader): Record<string, string> {
   const keys = new Set(conf.match(/\bETCD_[A-Z0-9_]+(?=[ \t]*=)/g));
-  if (keys.size > mostSettings)
-    throw new Refusal("assignment-not-plain", `it names more than ${mostSettings} variables of etcd; is it etcd's?`);
+  if (keys.size > maxSettings)
+    throw new Refusal("assignment-not-plain", `it names more than ${maxSettings} variables of etcd; is it etcd's?`);
   return mapValues(Object.fromEntries([...keys].map((key) => [key, key])), (key) => readers[reader](conf, key)?.value);
 }
 
 /** Returns the member that a master's own etcd.conf describes. @throws Refusal if it lacks a name or a peer URL */
-export function ownMember(conf: string): NamedMember {
+export function parseOwnMember(conf: string): NamedMember {
   const valueOf = (key: string): string => {
     const value = effectiveAssignment(conf, key)?.value ?? "";
     if (value === "") throw new Refusal("initial-member-invalid", `${key} is not set; set it as on the other members`);
     return value;
   };
-  return { name: valueOf("ETCD_NAME"), peerURLs: itemsOf(valueOf("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
+  return { name: valueOf("ETCD_NAME"), peerURLs: splitItems(valueOf("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
 }
 
 /** Edits a master's etcd.conf so that it joins `others` as a new member. @throws Refusal as `dropMember` does */
 export const confForJoining = (conf: string, others: readonly NamedMember[]): string =>
   setValue(
-    setValue(conf, KEY, [...others, ownMember(conf)].flatMap(entriesOf).join(",")),
+    setValue(conf, KEY, [...others, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
     "ETCD_INITIAL_CLUSTER_STATE",
     "existing",
   );
@@ -102,12 +104,13 @@ export const confForJoining = (conf: string, others: readonly NamedMember[]): st
 /** Adds a member to ETCD_INITIAL_CLUSTER if that is set and lacks the name. @throws Refusal as `dropMember` does */
 export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
   const assignment = readers[reader](conf, KEY);
-  if (assignment === undefined || initialCluster(conf, reader).some(({ name }) => name === member.name)) return conf;
-  return appendItem(conf, assignment, entriesOf(member).join(","));
+  if (assignment === undefined || parseInitialCluster(conf, reader).some(({ name }) => name === member.name))
+    return conf;
+  return appendItem(conf, assignment, formatEntries(member).join(","));
 }
 
 /** Validates names and URLs, because they come from hosts and go into a file that a shell executes. */
-const entriesOf = ({ name, peerURLs }: NamedMember): string[] =>
+const formatEntries = ({ name, peerURLs }: NamedMember): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
     const entry = escapeControls(`${name}=${url}`);
@@ -121,20 +124,21 @@ function memberMatcher(
 ): (entry: InitialMember) => boolean {
   if (member.peerURLs.length === 0) return (entry) => entry.name === member.name;
   const peers = new Set(member.peerURLs.map((url) => comparableHostPort(url, `peer URL of ${member.name}`)));
-  const isMembers = ({ url }: InitialMember): boolean => peers.has(comparableHostPort(url, `line ${line}: ${KEY}`));
-  const namesake = entries.find((entry) => entry.name === member.name && !isMembers(entry));
-  if (namesake === undefined) return isMembers;
+  const belongsToMember = ({ url }: InitialMember): boolean =>
+    peers.has(comparableHostPort(url, `line ${line}: ${KEY}`));
+  const sameName = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));
+  if (sameName === undefined) return belongsToMember;
   throw new Refusal(
     "initial-member-elsewhere",
-    `${KEY} names ${member.name} at ${namesake.url}, but the cluster lists that member at ` +
+    `${KEY} names ${member.name} at ${sameName.url}, but the cluster lists that member at ` +
       `${member.peerURLs.join(", ")}: which entry is meant is not certain; correct the line by hand`,
   ).at(`line ${line}`);
 }
 
 function comparableHostPort(url: string, where: string): string {
-  const authority = hostAndPort(url);
-  if (authority === undefined) throw new Refusal("url-invalid", `"${url}" is not a URL; correct it by hand`).at(where);
-  return `${authority.host} ${authority.port}`;
+  const parsed = hostAndPort(url);
+  if (parsed === undefined) throw new Refusal("url-invalid", `"${url}" is not a URL; correct it by hand`).at(where);
+  return `${parsed.host} ${parsed.port}`;
 }
 
 /** etcd splits an entry at its first `=`. */

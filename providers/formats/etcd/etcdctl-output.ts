@@ -78,19 +78,19 @@ export function formatMemberId(decimal: string | bigint): string {
  */
 export function parseMembers(stdout: string): ListedMember[] {
   const members = withoutLogLines(stdout).map(
-    (line) => v2Member(line) ?? v3Member(line) ?? notUnderstood("member list", line),
+    (line) => parseV2Member(line) ?? parseV3Member(line) ?? refuseOutput("member list", line),
   );
   if (members.length === 0)
     throw new Refusal("answer-not-understood", "member list: etcdctl printed no member at all; is its etcd running?");
-  const twice = members.find((member, index) => members.findIndex(({ id }) => id === member.id) !== index);
-  if (twice !== undefined)
-    throw new Refusal("answer-not-understood", `member list: member ${twice.id} is listed twice`);
+  const duplicate = members.find((member, index) => members.findIndex(({ id }) => id === member.id) !== index);
+  if (duplicate !== undefined)
+    throw new Refusal("answer-not-understood", `member list: member ${duplicate.id} is listed twice`);
   return members;
 }
 
-function v2Member(line: string): ListedMember | undefined {
-  const form = /^([0-9a-f]{1,16}): name=(\S+) peerURLs=(\S*) clientURLs=(\S*)(?: isLeader=(?:true|false))?$/i;
-  const started = form.exec(line);
+function parseV2Member(line: string): ListedMember | undefined {
+  const pattern = /^([0-9a-f]{1,16}): name=(\S+) peerURLs=(\S*) clientURLs=(\S*)(?: isLeader=(?:true|false))?$/i;
+  const started = pattern.exec(line);
   const [, id, name, peers, clients] = started ?? [];
   if (id !== undefined) return member(id, name, peers, clients, true);
   const [, unstarted, at] = /^([0-9a-f]{1,16})\[unstarted\]: peerURLs=(\S*)$/i.exec(line) ?? [];
@@ -98,10 +98,11 @@ function v2Member(line: string): ListedMember | undefined {
 }
 
 /** Parses `id, started, name, peers, clients[, isLearner]`. URLs within a field are separated by "," with no space. */
-function v3Member(line: string): ListedMember | undefined {
+function parseV3Member(line: string): ListedMember | undefined {
   const [id = "", status = "", name, peers, clients, learner, ...more] = line.split(/, |,$/);
-  const known = /^[0-9a-f]{1,16}$/i.test(id) && /^(un)?started$/.test(status) && /^(true|false)?$/.test(learner ?? "");
-  if (!known || clients === undefined || more.length > 0 || /\s/.test(`${name}${peers}${clients}`)) return undefined;
+  const isValid =
+    /^[0-9a-f]{1,16}$/i.test(id) && /^(un)?started$/.test(status) && /^(true|false)?$/.test(learner ?? "");
+  if (!isValid || clients === undefined || more.length > 0 || /\s/.test(`${name}${peers}${clients}`)) return undefined;
   if ((status === "started") === (name === "")) return undefined;
   return member(id, name, peers, clients, status === "started", learner === "true");
 }
@@ -118,13 +119,13 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
  */
 export function parseEndpointStatus(json: string): EndpointStatus[] {
   const printed = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
-  const list = exactJson(printed, "endpoint status") ?? [];
+  const list = parseExactJson(printed, "endpoint status") ?? [];
   if (!Array.isArray(list)) throw new Refusal("answer-not-understood", "endpoint status: not a list of endpoints");
   return list.map((element: unknown) => {
     const outer = fieldsOf(element);
     const status = fieldsOf(outer["Status"]);
     const header = fieldsOf(status["header"]);
-    if (textOrEmpty(outer["Endpoint"]) === "") return notUnderstood("endpoint status", json.trim());
+    if (textOrEmpty(outer["Endpoint"]) === "") return refuseOutput("endpoint status", json.trim());
     return {
       endpoint: textOrEmpty(outer["Endpoint"]),
       clusterId: formatMemberId(textOrEmpty(header["cluster_id"]) || "0"),
@@ -144,7 +145,7 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
  * @throws Refusal if the text is not the expected JSON, or an element lacks its member id or hash
  */
 export function parseHashes(json: string): EndpointHash[] {
-  const list = exactJson(json, "endpoint hashkv") ?? [];
+  const list = parseExactJson(json, "endpoint hashkv") ?? [];
   if (!Array.isArray(list)) throw new Refusal("answer-not-understood", "endpoint hashkv: not a list of endpoints");
   return list.map((element: unknown) => {
     const outer = fieldsOf(element);
@@ -152,7 +153,7 @@ export function parseHashes(json: string): EndpointHash[] {
     const header = fieldsOf(data["header"]);
     const [hash, compacted] = [textOrEmpty(data["hash"]), textOrEmpty(data["compact_revision"]) || "0"];
     if (textOrEmpty(outer["Endpoint"]) === "" || !/^\d{1,10}$/.test(hash) || !/^-?\d{1,19}$/.test(compacted))
-      return notUnderstood("endpoint hashkv", json.trim());
+      return refuseOutput("endpoint hashkv", json.trim());
     return {
       endpoint: textOrEmpty(outer["Endpoint"]),
       memberId: formatMemberId(textOrEmpty(header["member_id"])),
@@ -178,7 +179,7 @@ export function parseHealth(output: string): EndpointHealth[] {
 export function parseAlarms(stdout: string): { memberId: string; alarm: string }[] {
   return withoutLogLines(stdout).map((line) => {
     const [, id, alarm] = /^memberID:(\d+) alarm:(\w+)$/.exec(line) ?? [];
-    if (id === undefined || alarm === undefined) return notUnderstood("alarm list", line);
+    if (id === undefined || alarm === undefined) return refuseOutput("alarm list", line);
     return { memberId: formatMemberId(id), alarm };
   });
 }
@@ -186,19 +187,19 @@ export function parseAlarms(stdout: string): { memberId: string; alarm: string }
 /** Parses `snapshot status` as JSON or as `hash, revision, keys, size`. @throws Refusal for any other format */
 export function parseSnapshotStatus(stdout: string): SnapshotStatus {
   const printed = stdout.trim();
-  if (printed.startsWith("{")) return snapshotFromJson(printed);
+  if (printed.startsWith("{")) return parseSnapshotJson(printed);
   const [, hash, revision, keys, size] = /^([0-9a-f]{1,8}), (\d+), (\d+), (\S.*)$/i.exec(printed) ?? [];
   if (hash === undefined || revision === undefined || size === undefined)
-    return notUnderstood("snapshot status", printed);
+    return refuseOutput("snapshot status", printed);
   return { hash: hash.toLowerCase(), revision, keys: Number(keys), size };
 }
 
-function snapshotFromJson(printed: string): SnapshotStatus {
-  const status = fieldsOf(exactJson(printed, "snapshot status"));
+function parseSnapshotJson(printed: string): SnapshotStatus {
+  const status = fieldsOf(parseExactJson(printed, "snapshot status"));
   const [hash, revision, keys, size] = ["hash", "revision", "totalKey", "totalSize"].map((name) =>
     textOrEmpty(status[name]),
   );
-  if (!hash || !revision || !keys || !size) return notUnderstood("snapshot status", printed);
+  if (!hash || !revision || !keys || !size) return refuseOutput("snapshot status", printed);
   return { hash: formatMemberId(hash), revision, keys: Number(keys), size };
 }
 
@@ -209,35 +210,35 @@ function snapshotFromJson(printed: string): SnapshotStatus {
  */
 export function parseCount(stdout: string): { revision: string; count: number } {
   const json = trimmedLines(stdout).find((line) => line.startsWith("{")) ?? "";
-  const answer = fieldsOf(exactJson(json, "get"));
+  const answer = fieldsOf(parseExactJson(json, "get"));
   const revision = textOrEmpty(fieldsOf(answer["header"])["revision"]);
   const count = textOrEmpty(answer["count"]) || "0";
-  if (revision === "" || !/^\d{1,15}$/.test(count)) return notUnderstood("get", "an answer without revision or count");
+  if (revision === "" || !/^\d{1,15}$/.test(count)) return refuseOutput("get", "an answer without revision or count");
   return { revision, count: Number(count) };
 }
 
 /** Finds the line with a JSON list in output that may also contain warnings. Returns "[]" if there is none. */
-export const jsonListIn = (output: string): string => output.split("\n").find((line) => line.startsWith("[")) ?? "[]";
+export const findJsonList = (output: string): string => output.split("\n").find((line) => line.startsWith("[")) ?? "[]";
 
 /** Checks whether etcdctl or the etcd server lacks the command. etcdctl 3.2 prints its help in that case. */
-export const isNotOffered = (output: string): boolean =>
+export const isUnsupportedCommand = (output: string): boolean =>
   /unknown (?:command|flag)|Endpoint related commands|code = Unimplemented|unknown (?:method|service)/i.test(output);
 
 /** Finds why etcdctl failed: its last error, or else its last line that is not part of the JSON log. */
-export function reasonIn(output: string): string {
+export function findEtcdctlError(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "" && !/^(?:[[{]|null$)/.test(line));
   const reason = lines.findLast((line) => line.startsWith("Error")) ?? lines.at(-1) ?? "no answer";
   return escapeControls(reason.replace(/^Error:\s*/, "").trim()).slice(0, 200);
 }
 
 /** Parses JSON but keeps integers as strings, because `JSON.parse` would round ids and revisions above 2^53. */
-function exactJson(json: string, what: string): unknown {
+function parseExactJson(json: string, what: string): unknown {
   const token = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
   const quoted = json.replace(token, (match) => (/^-?\d+$/.test(match) ? `"${match}"` : match));
   try {
     return JSON.parse(quoted);
   } catch {
-    return notUnderstood(what, json.trim());
+    return refuseOutput(what, json.trim());
   }
 }
 
@@ -257,15 +258,15 @@ function trimmedLines(output: string): string[] {
 }
 
 /** The log line formats of etcdctl 3.2 to 3.4. Errors must not match, or a failure would look like an empty result. */
-const logLines = [
+const logLinePatterns = [
   /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ [DINTW] \| /,
   /^\{"level":"(?:debug|info|warn)",/,
   /^(?:INFO|WARNING): \d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d /,
 ];
 const withoutLogLines = (output: string): string[] =>
-  trimmedLines(output).filter((line) => !logLines.some((form) => form.test(line)));
+  trimmedLines(output).filter((line) => !logLinePatterns.some((pattern) => pattern.test(line)));
 
-function notUnderstood(what: string, line: string): never {
+function refuseOutput(what: string, line: string): never {
   throw new Refusal(
     "answer-not-understood",
     `${what}: cannot make out "${line.slice(0, 200)}"; nothing is decided on an answer that is not understood`,

@@ -6,8 +6,8 @@ import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
 /** Returns the URLs in the liveness probe's `--endpoints`, if any. @throws Refusal if the text is not YAML */
-export function probeEndpoints(yaml: string): string[] {
-  const command = probeCommand(yaml);
+export function livenessEndpoints(yaml: string): string[] {
+  const command = livenessCommand(yaml);
   return command.flatMap((word, at) => {
     const [, joined] = /^--endpoints=(.*)$/s.exec(word) ?? [];
     const urls = joined ?? (word === "--endpoints" ? command[at + 1] : undefined) ?? "";
@@ -19,7 +19,7 @@ export function probeEndpoints(yaml: string): string[] {
 }
 
 /** Returns the words of the liveness probe. A shell command (`sh -c "etcdctl …"`) is split at whitespace. */
-const probeCommand = memoizeRecent(16, (yaml): readonly string[] => {
+const livenessCommand = memoizeRecent(16, (yaml): readonly string[] => {
   const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
   const etcd = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
   const command = arrayOrEmpty(propertyOf(propertyOf(propertyOf(etcd, "livenessProbe"), "exec"), "command"));
@@ -46,20 +46,20 @@ const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (val
  * because the member's certificate is not valid for them.
  * @throws Refusal if the text is not YAML or lists only other hosts, since the wrong etcd would then be backed up
  */
-export function ownEndpoint(yaml: string, host: HostIdentity): string | undefined {
-  const named = probeEndpoints(yaml).filter((url) => !isLoopback(url));
-  const endpoint = named.find((url) => isAddressOf(host, hostIn(url)));
-  if (endpoint !== undefined || named.length === 0) return endpoint;
+export function findOwnEndpoint(yaml: string, host: HostIdentity): string | undefined {
+  const listed = livenessEndpoints(yaml).filter((url) => !isLoopback(url));
+  const endpoint = listed.find((url) => isAddressOf(host, parseUrlHost(url)));
+  if (endpoint !== undefined || listed.length === 0) return endpoint;
   throw new Refusal(
     "manifest-names-others",
-    `the liveness probe of etcd asks ${escapeControls(named.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,
+    `the liveness probe of etcd asks ${escapeControls(listed.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,
   );
 }
 
 /** Returns the host of `https://ip:2379` (IPv6 without brackets), or "" if the URL has another form. */
-function hostIn(url: string): string {
-  const [, six, other] = /^https?:\/\/(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):\d{1,5}\/?$/.exec(url) ?? [];
-  return six ?? other ?? "";
+function parseUrlHost(url: string): string {
+  const [, ipv6, other] = /^https?:\/\/(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):\d{1,5}\/?$/.exec(url) ?? [];
+  return ipv6 ?? other ?? "";
 }
 
-const isLoopback = (url: string): boolean => /^(127(\.\d+){3}|localhost|::1)$/.test(hostIn(url));
+const isLoopback = (url: string): boolean => /^(127(\.\d+){3}|localhost|::1)$/.test(parseUrlHost(url));

@@ -25,10 +25,10 @@ export interface Bind {
  * `use_backend` with a literal name. @throws Refusal as `serversOfHost` does
  */
 export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
-  linesLeadingTo(config, hosts).flatMap(bindsOf);
+  linesLeadingTo(config, hosts).flatMap(parseBinds);
 
 /** Returns every TCP address that haproxy listens on. */
-export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(bindsOf);
+export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(parseBinds);
 
 export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
 
@@ -38,16 +38,16 @@ export const isBoundAt = (bind: Bind, api: string): boolean =>
   (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(api)));
 
 /** Returns text such as `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9`. */
-export const bindInWords = ({ address, port, file, line }: Bind): string =>
+export const describeBind = ({ address, port, file, line }: Bind): string =>
   `${escapeControls(bracketIpv6(address))}:${port ?? ""} in ${file} line ${line}`;
 
 /** Returns the SNI names that are tested by the frontends leading to the hosts, in file order. */
 export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
   const lines = linesLeadingTo(config, hosts);
-  const reached = new Set(lines.filter((line) => bindsOf(line).length > 0).map(({ section }) => section));
+  const sectionsWithBinds = new Set(lines.filter((line) => parseBinds(line).length > 0).map(({ section }) => section));
   const names = lines.flatMap(({ section, words }) => {
     const at = words.findIndex((word) => /^(?:req[._]|ssl_fc_)(?:ssl_)?sni$/.test(word));
-    if (at < 0 || !reached.has(section)) return [];
+    if (at < 0 || !sectionsWithBinds.has(section)) return [];
     return words.slice(at + 1).filter((word) => /^[a-z\d](?:[a-z\d-]*\.)+[a-z\d-]+$/i.test(word));
   });
   return [...new Set(names)];
@@ -57,12 +57,12 @@ export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[
 function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
   const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const names = new Set([...wanted].map(({ name }) => name));
-  const leading = new Set(
+  const entrySections = new Set(
     [...targetsBySection(lines)]
       .filter(([section, targets]) => wanted.has(section) || targets.some((name) => names.has(name)))
       .map(([section]) => section),
   );
-  return lines.filter(({ section }) => leading.has(section));
+  return lines.filter(({ section }) => entrySections.has(section));
 }
 
 /** Returns a lookup of the ports at which clients reach a section. Only numeric ports and literal names are found. */
@@ -78,12 +78,12 @@ export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSecti
 /** The key is the section object for its own ports, and a section name for ports of the sections that lead to it. */
 function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | string, Set<number | undefined>> {
   const bound = groupBy(
-    lines.filter((line) => bindsOf(line).length > 0),
+    lines.filter((line) => parseBinds(line).length > 0),
     ({ section }) => section,
   );
   const ports = new Map<ConfigSection | string, Set<number | undefined>>();
   for (const [section, targets] of targetsBySection(lines)) {
-    const boundPorts = new Set((bound.get(section) ?? []).flatMap((line) => bindsOf(line).map(({ port }) => port)));
+    const boundPorts = new Set((bound.get(section) ?? []).flatMap((line) => parseBinds(line).map(({ port }) => port)));
     for (const to of new Set([section, ...targets])) ports.set(to, new Set([...(ports.get(to) ?? []), ...boundPorts]));
   }
   return ports;
@@ -98,13 +98,13 @@ function targetsBySection(lines: readonly ConfigLine[]): Map<ConfigSection, stri
     if (keyword === "use_backend") used.get(section)?.push(words[1] ?? "");
     if (keyword === "default_backend") fallback.set(section, words[1] ?? "");
   }
-  const byDefault = (section: ConfigSection | undefined): string =>
-    section ? (fallback.get(section) ?? byDefault(section.defaults)) : "";
-  return new Map([...used].map(([section, names]) => [section, [...names, byDefault(section)]]));
+  const defaultBackendOf = (section: ConfigSection | undefined): string =>
+    section ? (fallback.get(section) ?? defaultBackendOf(section.defaults)) : "";
+  return new Map([...used].map(([section, names]) => [section, [...names, defaultBackendOf(section)]]));
 }
 
 /** haproxy 1.5 also accepts addresses in the section header, as in `listen api *:8443`. */
-function bindsOf({ file, number, section, keyword, words }: ConfigLine): Bind[] {
+function parseBinds({ file, number, section, keyword, words }: ConfigLine): Bind[] {
   const [, first = "", second = ""] = words;
   const written = keyword === "bind" ? first : keyword === section.kind && second.includes(":") ? second : "";
   return written

@@ -1,5 +1,5 @@
 /** haproxy's configuration files, and their parsed lines. */
-import { type ConfigFile, type ConfigLine, readConfigLines } from "./lines.ts";
+import { type ConfigFile, type ConfigLine, parseConfigLines } from "./lines.ts";
 import { type ServerLine, serverLines } from "./servers.ts";
 
 /** The files that haproxy reads, in the order of its command line. They are parsed once, on first use. */
@@ -13,7 +13,7 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
   }
 
   get lines(): readonly ConfigLine[] {
-    return (this.#lines ??= readConfigLines(this.files));
+    return (this.#lines ??= parseConfigLines(this.files));
   }
 
   /** All `server` lines in file order. @throws Refusal on every access if one has an open quote or no address */

@@ -4,30 +4,30 @@ import type { HaproxyConfig } from "./config.ts";
 import type { ConfigFile, ConfigLine } from "./lines.ts";
 import { refuseOtherRoutes } from "./other-routes.ts";
 import { refuseReferences } from "./references.ts";
-import { isWeightless, refuseAllDisabled, refuseEmptied, refuseUneditable } from "./refusals.ts";
+import { isWeightless, refuseAllDisabled, refuseEmptyPool, refuseUneditable } from "./refusals.ts";
 import { type ServerLine, portPart, serversOfHost } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";
 
 /** The location of a server line, e.g. `{ section: "backend mgmt8443", server: "master0", line: 42 }` (1-based). */
-export interface ServerPlace {
+export interface ServerLocation {
   readonly section: string;
   readonly server: string;
   readonly line: number;
 }
 
 /** A server of a backend or listen section. `address` is `host:port` as written, without quotes. */
-export interface ServerEntry extends ServerPlace {
+export interface ServerEntry extends ServerLocation {
   readonly address: string;
   readonly disabled: boolean;
 }
 
 /** The location of a server line, including the path of its file. */
-export interface FilePlace extends ServerPlace {
+export interface ServerFileLocation extends ServerLocation {
   readonly file: string;
 }
 
 /** A server and the path of its file. `port` is undefined if it is missing, relative (`+1000`) or not a number. */
-export interface FileEntry extends ServerEntry {
+export interface ServerFileEntry extends ServerEntry {
   readonly file: string;
   readonly port: number | undefined;
   /** The ports that clients connect to, which a server without its own port uses too. Empty if they are unknown. */
@@ -52,32 +52,32 @@ export function dropHostServers(
   host: HostIdentity,
   accepted: readonly string[] = [],
   dispensable?: readonly string[],
-): { config: HaproxyConfig; dropped: FilePlace[] } {
+): { config: HaproxyConfig; dropped: ServerFileLocation[] } {
   const { lines, servers } = config;
-  const ofHost = serversOfHost(servers, host);
-  refuseUneditable(ofHost, host);
-  refuseEmptied(servers, ofHost, host, accepted, dispensable);
-  refuseReferences(lines, servers, ofHost, host);
-  refuseOtherRoutes(lines, ofHost, host);
-  const edits = new Map(ofHost.map(({ line }) => [line, undefined]));
-  return { config: withEditedLines(config, edits), dropped: ofHost.map(serverPlaceOf) };
+  const hostServers = serversOfHost(servers, host);
+  refuseUneditable(hostServers, host);
+  refuseEmptyPool(servers, hostServers, host, accepted, dispensable);
+  refuseReferences(lines, servers, hostServers, host);
+  refuseOtherRoutes(lines, hostServers, host);
+  const edits = new Map(hostServers.map(({ line }) => [line, undefined]));
+  return { config: withEditedLines(config, edits), dropped: hostServers.map(serverLocationOf) };
 }
 
 /** Returns the servers of all backend and listen sections, in file order. @throws Refusal for an invalid line */
-export function serverEntries({ lines, servers }: HaproxyConfig): FileEntry[] {
+export function serverEntries({ lines, servers }: HaproxyConfig): ServerFileEntry[] {
   return servers.map(entryReader(lines));
 }
 
 /** Returns one host's servers, in file order. @throws Refusal as `serversOfHost` does */
-export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostIdentity): FileEntry[] {
+export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostIdentity): ServerFileEntry[] {
   return serversOfHost(servers, host).map(entryReader(lines));
 }
 
 /** The text that `disableHostServers` adds. The comment distinguishes it from an administrator's `disabled`. */
-const ourMark = " disabled #openshift-masters";
-const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(ourMark);
+const disabledMark = " disabled #openshift-masters";
+const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(disabledMark);
 
-export const withoutOurMark = (body: string): string => body.replace(ourMark, "");
+export const withoutDisabledMark = (body: string): string => body.replace(disabledMark, "");
 
 /**
  * Adds or removes this program's `disabled` mark on a host's server lines. This drains a server through a reload when
@@ -90,38 +90,38 @@ export function disableHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
   disabled: boolean,
-  only: (entry: FileEntry) => boolean = () => true,
-): { config: HaproxyConfig; changed: FilePlace[] } {
+  only: (entry: ServerFileEntry) => boolean = () => true,
+): { config: HaproxyConfig; changed: ServerFileLocation[] } {
   const { lines, servers } = config;
-  const ofHost = serversOfHost(servers, host);
+  const hostServers = serversOfHost(servers, host);
   const entryOf = entryReader(lines);
-  const meant = ofHost.filter(
+  const selected = hostServers.filter(
     (server) => only(entryOf(server)) && (disabled ? !server.disabled : isDisabledByUs(server)),
   );
-  refuseUneditable(meant, host);
-  if (disabled) refuseAllDisabled(servers, meant, host);
+  refuseUneditable(selected, host);
+  if (disabled) refuseAllDisabled(servers, selected, host);
   const edits = new Map(
-    meant.map(({ line }) => [line, disabled ? withDisabledMark(line.body) : withoutOurMark(line.body)]),
+    selected.map(({ line }) => [line, disabled ? withDisabledMark(line.body) : withoutDisabledMark(line.body)]),
   );
-  return { config: withEditedLines(config, edits), changed: meant.map(serverPlaceOf) };
+  return { config: withEditedLines(config, edits), changed: selected.map(serverLocationOf) };
 }
 
-export const serverPlaceOf = ({ line, name }: ServerLine): FilePlace => ({
+export const serverLocationOf = ({ line, name }: ServerLine): ServerFileLocation => ({
   file: line.file.path,
   section: line.section.title,
   server: name,
   line: line.number,
 });
 
-function entryReader(lines: readonly ConfigLine[]): (server: ServerLine) => FileEntry {
-  const portsInto = clientPorts(lines);
+function entryReader(lines: readonly ConfigLine[]): (server: ServerLine) => ServerFileEntry {
+  const clientPortsOf = clientPorts(lines);
   return (server) => {
     const port = portPart(server.address);
     return {
-      ...serverPlaceOf(server),
+      ...serverLocationOf(server),
       address: server.address,
       port,
-      clientPorts: port === undefined ? portsInto(server.section) : [],
+      clientPorts: port === undefined ? clientPortsOf(server.section) : [],
       disabled: server.disabled,
       marked: isDisabledByUs(server),
       weightless: isWeightless(server),
@@ -158,13 +158,13 @@ function editedText(
 /** Inserts the mark after the last word and before any comment. */
 function withDisabledMark(body: string): string {
   const end = haproxyWords(body).words.at(-1)?.end ?? body.length;
-  return `${body.slice(0, end)}${ourMark}${body.slice(end)}`;
+  return `${body.slice(0, end)}${disabledMark}${body.slice(end)}`;
 }
 
 /** Returns only the server lines for the host's API. Its other services stay in their pools during an API restart. */
-export const apiLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
+export const apiLines = (config: HaproxyConfig, node: HostIdentity): ServerFileEntry[] =>
   hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
 
 /** A server line without a port uses the port that the client connected to. */
-export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity): boolean =>
+export const isApiLine = ({ port, clientPorts }: ServerFileEntry, node: HostIdentity): boolean =>
   port === undefined ? clientPorts.length === 0 || clientPorts.includes(hostApiPort(node)) : port === hostApiPort(node);

@@ -9,7 +9,7 @@ import { type ConfigLine, configLineAt } from "./lines.ts";
 import { type ServerLine, lineLocation } from "./servers.ts";
 
 /** A section as it was recorded while the host had servers in it (`lines`), and as it is now (`present`). */
-export interface FormerSection {
+export interface RecordedSection {
   readonly path: string;
   readonly lines: readonly ConfigLine[];
   /** Recorded lines that may have been followed by lines that were not recorded. */
@@ -21,7 +21,7 @@ export interface FormerSection {
 }
 
 /** A recorded server that is missing from its section. If its name is now taken, `name` and `body` use a new name. */
-export interface LostServer extends ServerLine {
+export interface MissingServer extends ServerLine {
   /** The text of the line to write. */
   readonly body: string;
 }
@@ -45,23 +45,23 @@ export function lineIdentity(line: ConfigLine): string {
  * @param keyOf maps a current line to the `lineIdentity` of its recorded version
  * @throws Refusal if the position is between `.if` and `.endif`
  */
-export function placeLostServers(
-  section: FormerSection,
-  missing: readonly LostServer[],
+export function placeMissingServers(
+  section: RecordedSection,
+  missing: readonly MissingServer[],
   text: readonly ConfigLine[],
   host: HostIdentity,
   keyOf: (line: ConfigLine) => string,
 ): RestoredLine[] {
   const { lines, present } = section;
-  const stands = presentLines(section, missing, keyOf);
+  const currentLines = matchCurrentLines(section, missing, keyOf);
   const indexes = new Map(lines.map((line, at) => [line, at]));
   return missing.flatMap((server) => {
     const at = indexes.get(server.line) ?? 0;
-    const behind = lineAbove(at, stands, present);
+    const behind = insertionAnchor(at, currentLines, present);
     if (!behind) return [];
     refuseConditional(behind, text[behind.number], server, host);
-    stands[at] = behind;
-    return { server, behind, put: putBehind(text, behind, server.body) };
+    currentLines[at] = behind;
+    return { server, behind, put: newLineAfter(text, behind, server.body) };
   });
 }
 
@@ -69,21 +69,21 @@ export function placeLostServers(
 const SECTION_END = "\n";
 
 /** Maps each recorded line to its current line. The section header is skipped, as it does not indicate a position. */
-function presentLines(
-  { lines, gaps, present }: FormerSection,
+function matchCurrentLines(
+  { lines, gaps, present }: RecordedSection,
   missing: readonly ServerLine[],
   keyOf: (line: ConfigLine) => string,
 ): (ConfigLine | undefined)[] {
   const lost = new Set(missing.map(({ line }) => line));
   const kept = lines.filter((line) => !lost.has(line));
-  const loose = new Set<number>();
+  const gapIndexes = new Set<number>();
   let at = -1;
   for (const line of lines) {
     if (!lost.has(line)) at++;
-    if (gaps.has(line)) loose.add(at);
+    if (gaps.has(line)) gapIndexes.add(at);
   }
   const keys = present.map(keyByAddress(kept, keyOf));
-  const aligned = alignLines([...kept.map(lineIdentity), SECTION_END], [...keys, SECTION_END], loose);
+  const aligned = alignLines([...kept.map(lineIdentity), SECTION_END], [...keys, SECTION_END], gapIndexes);
   const positions = new Map(kept.map((line, at) => [line, aligned[at]]));
   return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
 }
@@ -104,13 +104,13 @@ function keyByAddress(
 }
 
 /** Returns the current line after which the recorded line at index `at` is inserted. */
-function lineAbove(
+function insertionAnchor(
   at: number,
-  stands: readonly (ConfigLine | undefined)[],
+  currentLines: readonly (ConfigLine | undefined)[],
   present: readonly ConfigLine[],
 ): ConfigLine | undefined {
-  const above = stands.slice(0, at).findLast((line) => line !== undefined);
-  const below = stands.slice(at + 1).find((line) => line !== undefined);
+  const above = currentLines.slice(0, at).findLast((line) => line !== undefined);
+  const below = currentLines.slice(at + 1).find((line) => line !== undefined);
   return above ?? (below ? present[present.indexOf(below) - 1] : lastServer(present));
 }
 
@@ -118,7 +118,11 @@ function lastServer(section: readonly ConfigLine[]): ConfigLine | undefined {
   return section.findLast((line) => line.keyword === "server") ?? section.findLast((line) => line.keyword !== "");
 }
 
-function putBehind(text: readonly ConfigLine[], { file, number, section, eol }: ConfigLine, body: string): ConfigLine {
+function newLineAfter(
+  text: readonly ConfigLine[],
+  { file, number, section, eol }: ConfigLine,
+  body: string,
+): ConfigLine {
   return configLineAt({ body, eol: eol || text[number]?.eol || eolOf(text) }, { file, number, section });
 }
 

@@ -46,27 +46,27 @@ const NO_SECTION: ConfigSection = { kind: "", name: "", title: "", occurrence: 0
  * Source: haproxy configuration manual, "Configuration file format" and "Quoting and escaping". Before 1.6, quotes were
  * ordinary characters, but server lines of 1.5 do not contain any.
  */
-export function readConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
-  const open = sectionOpener();
+export function parseConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
+  const parseSection = sectionParser();
   return files.flatMap((file) => {
     let section = NO_SECTION;
     let depth = 0;
     let number = 0;
     return mapLines(file.text, (body, eol) => {
       const keyword = keywordOf(body);
-      if (SECTION_KEYWORDS.has(keyword)) section = open(haproxyWords(body).words.map((word) => word.value));
+      if (SECTION_KEYWORDS.has(keyword)) section = parseSection(haproxyWords(body).words.map((word) => word.value));
       if (keyword === ".if") depth++;
       const conditional = depth > 0;
       if (keyword === ".endif") depth = Math.max(0, depth - 1);
-      return new ReadLine(body, eol, { file, number: ++number, section }, keyword, conditional);
+      return new ParsedLine(body, eol, { file, number: ++number, section }, keyword, conditional);
     });
   });
 }
 
-type LinePlace = Pick<ConfigLine, "file" | "number" | "section">;
+type LinePosition = Pick<ConfigLine, "file" | "number" | "section">;
 
 /** Parses the words after the keyword on demand. With 20,000 lines, storing them is slower than parsing again. */
-class ReadLine implements ConfigLine {
+class ParsedLine implements ConfigLine {
   readonly body: string;
   readonly eol: string;
   readonly file: ConfigFile;
@@ -75,7 +75,13 @@ class ReadLine implements ConfigLine {
   readonly keyword: string;
   readonly conditional: boolean;
 
-  constructor(body: string, eol: string, { file, number, section }: LinePlace, keyword: string, conditional: boolean) {
+  constructor(
+    body: string,
+    eol: string,
+    { file, number, section }: LinePosition,
+    keyword: string,
+    conditional: boolean,
+  ) {
     this.body = body;
     this.eol = eol;
     this.file = file;
@@ -95,11 +101,11 @@ class ReadLine implements ConfigLine {
 }
 
 /** Parses a single line as if it were at the given position. */
-export const configLineAt = (line: TextLine, place: LinePlace): ConfigLine =>
-  new ReadLine(line.body, line.eol, place, keywordOf(line.body), false);
+export const configLineAt = (line: TextLine, place: LinePosition): ConfigLine =>
+  new ParsedLine(line.body, line.eol, place, keywordOf(line.body), false);
 
 /** Returns a parser for section headers. A section inherits from `from NAME`, or else from the latest `defaults`. */
-function sectionOpener(): (words: readonly string[]) => ConfigSection {
+function sectionParser(): (words: readonly string[]) => ConfigSection {
   const counts = new Map<string, number>();
   const named = new Map<string, ConfigSection>();
   let last: ConfigSection | undefined;

@@ -11,15 +11,15 @@ const SERVER_SECTION_KEYWORDS = /^(?:server|server-template|use-server|stick)$/;
 /** Returns the servers that a line refers to, as `backend/server`, or as `?/server` if any backend may be meant. */
 export function mentionedServers(line: ConfigLine): string[] {
   const { section, keyword } = line;
-  const isOfAny = /^(?:frontend|defaults)$/.test(section.kind) && !SERVER_SECTION_KEYWORDS.test(keyword);
-  const here = hasServers(section) ? section.name : isOfAny ? "?" : undefined;
-  return namedServers(line).flatMap((name) => {
+  const mayBeAnyBackend = /^(?:frontend|defaults)$/.test(section.kind) && !SERVER_SECTION_KEYWORDS.test(keyword);
+  const backend = hasServers(section) ? section.name : mayBeAnyBackend ? "?" : undefined;
+  return serverNamesIn(line).flatMap((name) => {
     if (name.includes("/")) return [name];
-    return here === undefined ? [] : [`${here}/${name}`];
+    return backend === undefined ? [] : [`${backend}/${name}`];
   });
 }
 
-function namedServers(line: ConfigLine): string[] {
+function serverNamesIn(line: ConfigLine): string[] {
   const { keyword, body } = line;
   if (/^(?:server|default-server|server-template)$/.test(keyword)) {
     return body.includes("track") ? wordsAfter(line.words, "track") : [];
@@ -30,30 +30,30 @@ function namedServers(line: ConfigLine): string[] {
     case "bind":
       return words.slice(1, 2).flatMap((address) => /^(?:rhttp|rev)@(.+)$/.exec(address)?.[1] ?? []);
     case "use-server":
-      return [...words.slice(1, 2), ...askedServers(line, words)];
+      return [...words.slice(1, 2), ...serversInExpressions(line, words)];
     case "stick":
-      return [...words.slice(1), ...askedServers(line, words)];
+      return [...words.slice(1), ...serversInExpressions(line, words)];
     default:
-      return askedServers(line, words);
+      return serversInExpressions(line, words);
   }
 }
 
-function askedServers({ body }: ConfigLine, words: readonly string[]): string[] {
+function serversInExpressions({ body }: ConfigLine, words: readonly string[]): string[] {
   if (!body.includes("srv")) return [];
-  return [...calledServers(words.join(" ")), ...patternsOf(words, "srv_name"), ...wordsAfter(words, "attach-srv")];
+  return [...serversInCalls(words.join(" ")), ...comparedValues(words, "srv_name"), ...wordsAfter(words, "attach-srv")];
 }
 
 const wordsAfter = (words: readonly string[], option: string): string[] =>
   words.filter((_, at) => words[at - 1] === option);
 
 /** Finds the servers in calls such as `srv_is_up(backend/name)` and `str(backend/name),srv_queue`. */
-function calledServers(text: string): string[] {
+function serversInCalls(text: string): string[] {
   const calls = text.matchAll(/\bsrv_\w+\(\s*["']?([^),\s"']+)|\bstr\(\s*["']?([^),\s"']+)["']?\s*\),srv_queue\b/g);
   return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
 }
 
 /** Returns the values that a sample fetch is compared with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
-function patternsOf(words: readonly string[], fetch: string): string[] {
+function comparedValues(words: readonly string[], fetch: string): string[] {
   return words.flatMap((word, at) => {
     if (word !== fetch && !word.startsWith(`${fetch},`)) return [];
     const end = words.indexOf("}", at);
@@ -62,9 +62,9 @@ function patternsOf(words: readonly string[], fetch: string): string[] {
 }
 
 /** Returns the server ids that a line tests, as in `acl x srv_id 3`. A range or `gt 2` gives `[undefined]`. */
-export function testedNumbers(line: ConfigLine): (number | undefined)[] {
+export function testedServerIds(line: ConfigLine): (number | undefined)[] {
   if (!line.body.includes("srv_id")) return [];
-  const patterns = patternsOf(line.words, "srv_id");
+  const patterns = comparedValues(line.words, "srv_id");
   const numbers = patterns.map((pattern) => (/^\d+$/.test(pattern) ? Number(pattern) : undefined));
   return patterns.some((pattern) => /^(?:[gl][et]|\d*:\d*)$/.test(pattern))
     ? [undefined]
@@ -72,14 +72,14 @@ export function testedNumbers(line: ConfigLine): (number | undefined)[] {
 }
 
 /** Returns the server ids that will refer to another server, or to none, once the leaving servers are removed. */
-export function staleNumbers(servers: readonly ServerLine[], leaving: ReadonlySet<ServerLine>): Set<number> {
-  const before = serverNumbers(servers);
-  const after = serverNumbers(servers.filter((server) => !leaving.has(server)));
+export function staleServerIds(servers: readonly ServerLine[], leaving: ReadonlySet<ServerLine>): Set<number> {
+  const before = assignServerIds(servers);
+  const after = assignServerIds(servers.filter((server) => !leaving.has(server)));
   return new Set([...before].flatMap(([number, server]) => (after.get(number) === server ? [] : [number])));
 }
 
 /** haproxy gives a server without an `id` option the lowest free id above that of the previous such server. */
-function serverNumbers(servers: readonly ServerLine[]): Map<number, ServerLine> {
+function assignServerIds(servers: readonly ServerLine[]): Map<number, ServerLine> {
   const numbers = new Map<number, ServerLine>();
   for (const server of servers) {
     const id = wordsAfter(optionsOf(server), "id")[0];

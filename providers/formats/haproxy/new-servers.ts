@@ -4,13 +4,13 @@ import { groupBy } from "../collections.ts";
 import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { HaproxyConfig } from "./config.ts";
-import { apiLines, withoutOurMark } from "./edit.ts";
+import { apiLines, withoutDisabledMark } from "./edit.ts";
 import { withLineEnds } from "./former-positions.ts";
 import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
 import { haproxyWordValues, haproxyWords } from "./tokens.ts";
 
 /** Options that cannot be copied, because their value is specific to one server or they disable the server. */
-const ownOption = /^(?:id|cookie|addr|agent-addr|track|redir|verifyhost|disabled)$/;
+const serverSpecificOption = /^(?:id|cookie|addr|agent-addr|track|redir|verifyhost|disabled)$/;
 
 /**
  * Adds the host to each API pool that contains all of the `others`, after the last of their lines. The first address of
@@ -25,17 +25,17 @@ export function addHostServers(
   const models = others.flatMap((other) => apiServersOf(config, other).map((server) => ({ server, of: other })));
   const added = new Map(
     [...groupBy(models, ({ server }) => sectionKey(server.section))]
-      .filter(([, some]) => new Set(some.map(({ of }) => of)).size === others.length)
-      .map(([key, some]) => {
-        const last = some.reduce((a, b) => (b.server.line.number > a.server.line.number ? b : a));
-        refuseGuess(some, last, host);
-        return [last.server.line, lineLike(last, host, sections.get(key) ?? [])];
+      .filter(([, poolModels]) => new Set(poolModels.map(({ of }) => of)).size === others.length)
+      .map(([key, poolModels]) => {
+        const last = poolModels.reduce((a, b) => (b.server.line.number > a.server.line.number ? b : a));
+        requireUsableModel(poolModels, last, host);
+        return [last.server.line, lineFromModel(last, host, sections.get(key) ?? [])];
       }),
   );
   if (added.size === 0)
     throw new Refusal(
       "server-line-missing",
-      `no pool of the API has all other masters, so none is known for ${host.name}: ${byHand}`,
+      `no pool of the API has all other masters, so none is known for ${host.name}: ${manualFix}`,
     );
   return config.withTexts((file) => {
     const lines = config.lines.filter((line) => line.file === file);
@@ -48,7 +48,7 @@ export function addHostServers(
   });
 }
 
-const byHand = "add its server line by hand, and reload haproxy";
+const manualFix = "add its server line by hand, and reload haproxy";
 
 /** Another master's server line, which serves as a model. `of` is that master. */
 interface ModelLine {
@@ -63,15 +63,19 @@ function apiServersOf(config: HaproxyConfig, host: HostIdentity): ServerLine[] {
   );
 }
 
-const optionsIn = ({ line }: ServerLine): string[] => haproxyWordValues(withoutOurMark(line.body)).slice(3);
+const optionsIn = ({ line }: ServerLine): string[] => haproxyWordValues(withoutDisabledMark(line.body)).slice(3);
 
-function refuseGuess(all: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
-  const refusal = (why: string): Refusal =>
-    lineRefusal("server-line-missing", server.line, `${why}, so it is no model for ${host.name}: ${byHand}`);
+function requireUsableModel(all: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
+  const refusal = (reason: string): Refusal =>
+    lineRefusal("server-line-missing", server.line, `${reason}, so it is no model for ${host.name}: ${manualFix}`);
   const options = optionsIn(server);
   const other = all.find((model) => optionsIn(model.server).join("\n") !== options.join("\n"));
   if (other !== undefined) throw refusal(`has other options than line ${other.server.line.number}`);
-  if (options.some((word) => ownOption.test(word) || [of.name, ...of.addresses].some((name) => word.includes(name))))
+  if (
+    options.some(
+      (word) => serverSpecificOption.test(word) || [of.name, ...of.addresses].some((name) => word.includes(name)),
+    )
+  )
     throw refusal("has an option that is that server's alone");
   if (server.line.conditional) throw refusal("stands between .if and .endif");
   if (hostApiPort(host) !== hostApiPort(of)) throw refusal(`is for an API on another port than ${hostApiPort(host)}`);
@@ -80,8 +84,8 @@ function refuseGuess(all: readonly ModelLine[], { server, of }: ModelLine, host:
 }
 
 /** Copies the model's spacing, port and options. The new line uses the host's address, so it does not need DNS. */
-function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
-  const body = withoutOurMark(server.line.body);
+function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
+  const body = withoutDisabledMark(server.line.body);
   const { words } = haproxyWords(body);
   const [, name, address] = words;
   const port = /:[^:\]]*$/.exec(server.address)?.[0] ?? "";

@@ -15,9 +15,9 @@ export function refuseOtherRoutes(
   host: HostIdentity,
 ): void {
   const isHost = addressMatcher(host);
-  const going = new Set(leaving.map(({ line }) => line));
+  const removedLines = new Set(leaving.map(({ line }) => line));
   for (const line of lines) {
-    const route = going.has(line) ? undefined : routeOf(line);
+    const route = removedLines.has(line) ? undefined : routeOf(line);
     if (!route || !isHost(addressPart(route.to))) continue;
     throw lineRefusal(
       "other-route",
@@ -35,15 +35,15 @@ interface Route {
 
 function routeOf(line: ConfigLine): Route | undefined {
   const { keyword, body } = line;
-  const sends = (to = ""): Route => ({ to, does: (name) => `sends traffic to ${name}` });
+  const trafficRoute = (to = ""): Route => ({ to, does: (name) => `sends traffic to ${name}` });
   switch (keyword) {
     case "server-template":
       return { to: line.words[3] ?? "", does: (name) => `makes servers of ${name} from a template` };
     case "dispatch":
-      return sends(line.words[1]);
+      return trafficRoute(line.words[1]);
     case "tcp-request":
     case "http-request":
-      return body.includes("set-dst") ? sends(/\bset-dst\s+\w+\(([^)]*)\)/.exec(body)?.[1]) : undefined;
+      return body.includes("set-dst") ? trafficRoute(/\bset-dst\s+\w+\(([^)]*)\)/.exec(body)?.[1]) : undefined;
     case "server":
     case "default-server":
     case "tcp-check":
@@ -60,7 +60,7 @@ function healthRoute(words: readonly string[]): Route {
 }
 
 /** Returns the location of every `server-template`, and the address from which its servers are created. */
-export const templatesIn = (
+export const findServerTemplates = (
   config: HaproxyConfig,
 ): { file: string; line: number; section: string; address: string }[] =>
   config.lines

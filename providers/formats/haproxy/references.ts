@@ -2,8 +2,8 @@ import type { HostIdentity } from "../addresses.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { ConfigLine } from "./lines.ts";
-import { mentionedServers, staleNumbers, testedNumbers } from "./mentions.ts";
-import { type ServerLine, bySection, lineLocation, lineRefusal, locationSeenFrom } from "./servers.ts";
+import { mentionedServers, staleServerIds, testedServerIds } from "./mentions.ts";
+import { type ServerLine, bySection, lineLocation, lineRefusal, relativeLocation } from "./servers.ts";
 
 /**
  * Refuses if another line refers to a leaving server by name or id. Without that server, haproxy would fail to start,
@@ -16,19 +16,19 @@ export function refuseReferences(
   host: HostIdentity,
 ): void {
   if (leaving.length === 0) return;
-  const going = new Set(leaving.map(({ line }) => line));
-  const staying = lines.filter((line) => !going.has(line));
+  const removed = new Set(leaving.map(({ line }) => line));
+  const staying = lines.filter((line) => !removed.has(line));
   const mentions = firstMentions(staying);
-  const open = staying.filter((line) => line.unbalanced);
+  const unbalancedLines = staying.filter((line) => line.unbalanced);
   for (const server of leaving) {
     const { section, name } = server;
-    const by =
+    const referrer =
       mentions.get(`${section.name}/${name}`) ??
       mentions.get(`?/${name}`) ??
-      open.find((line) => line.body.includes(line.section === section ? name : `${section.name}/${name}`));
-    if (by) refuseReference(by, server, host);
+      unbalancedLines.find((line) => line.body.includes(line.section === section ? name : `${section.name}/${name}`));
+    if (referrer) refuseReference(referrer, server, host);
   }
-  refuseServerNumbers(staying, servers, leaving, host);
+  refuseShiftedIds(staying, servers, leaving, host);
 }
 
 function firstMentions(lines: readonly ConfigLine[]): Map<string, ConfigLine> {
@@ -39,42 +39,42 @@ function firstMentions(lines: readonly ConfigLine[]): Map<string, ConfigLine> {
   return mentions;
 }
 
-function refuseReference(by: ConfigLine, { section, name, line }: ServerLine, host: HostIdentity): never {
-  const server = `${name} of ${section.title} (${host.name}, ${locationSeenFrom(by, line)})`;
+function refuseReference(referrer: ConfigLine, { section, name, line }: ServerLine, host: HostIdentity): never {
+  const server = `${name} of ${section.title} (${host.name}, ${relativeLocation(referrer, line)})`;
   throw lineRefusal(
     "server-referred-to",
-    by,
-    `refers to ${server}: "${maskLine(by.body.trim())}"; change that line first`,
+    referrer,
+    `refers to ${server}: "${maskLine(referrer.body.trim())}"; change that line first`,
   );
 }
 
 /** `srv_id 3` refers to a position in the list of servers, so removing a server renumbers the servers after it. */
-function refuseServerNumbers(
+function refuseShiftedIds(
   staying: readonly ConfigLine[],
   servers: readonly ServerLine[],
   leaving: readonly ServerLine[],
   host: HostIdentity,
 ): void {
   const tests = staying
-    .map((line) => ({ line, tested: testedNumbers(line) }))
+    .map((line) => ({ line, tested: testedServerIds(line) }))
     .filter(({ tested }) => tested.length > 0);
   if (tests.length === 0) return;
-  const going = new Set(leaving);
+  const removed = new Set(leaving);
   const all = bySection(servers);
-  for (const [of, [first]] of bySection(leaving)) {
+  for (const [key, [first]] of bySection(leaving)) {
     if (!first) continue;
-    const stale = staleNumbers(all.get(of) ?? [], going);
-    const by = tests.find(
+    const stale = staleServerIds(all.get(key) ?? [], removed);
+    const referrer = tests.find(
       ({ line, tested }) =>
         (line.section === first.section || /^(?:frontend|defaults)$/.test(line.section.kind)) &&
         tested.some((number) => (number === undefined ? stale.size > 0 : stale.has(number))),
     );
-    if (!by) continue;
+    if (!referrer) continue;
     throw new Refusal(
       "server-numbered",
-      `${lineLocation(by.line)} asks for a server by its number, which ${first.section.title} counts anew without ` +
-        `${first.name} (${host.name}, ${locationSeenFrom(by.line, first.line)}): "${maskLine(by.line.body.trim())}"; change that line first`,
-      { about: lineLocation(by.line) },
+      `${lineLocation(referrer.line)} asks for a server by its number, which ${first.section.title} counts anew without ` +
+        `${first.name} (${host.name}, ${relativeLocation(referrer.line, first.line)}): "${maskLine(referrer.line.body.trim())}"; change that line first`,
+      { about: lineLocation(referrer.line) },
     );
   }
 }

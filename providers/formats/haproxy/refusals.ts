@@ -6,7 +6,8 @@ import { type ServerLine, bySection, lineLocation, lineRefusal, optionsOf, secti
 /** Refuses if a line cannot be edited on its own, because it is conditional or ends with a backslash. */
 export function refuseUneditable(servers: readonly ServerLine[], host: HostIdentity): void {
   for (const { line } of servers) {
-    const refusal = (code: RefusalCode, why: string): Refusal => lineRefusal(code, line, `names ${host.name} ${why}`);
+    const refusal = (code: RefusalCode, reason: string): Refusal =>
+      lineRefusal(code, line, `names ${host.name} ${reason}`);
     if (line.conditional) throw refusal("line-conditional", "between .if and .endif; edit that block by hand");
     if (line.body.trimEnd().endsWith("\\"))
       throw refusal("line-continued", "and ends with a backslash, which haproxy does not join; mend it first");
@@ -21,7 +22,7 @@ export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
  * count. Nor does a `server-template`, because its servers come from DNS.
  * @param dispensable titles of the sections that `lone-server` may empty; by default, those that only this host serves
  */
-export function refuseEmptied(
+export function refuseEmptyPool(
   servers: readonly ServerLine[],
   leaving: readonly ServerLine[],
   host: HostIdentity,
@@ -62,8 +63,8 @@ function remainingServers(
   servers: readonly ServerLine[],
   leaving: readonly ServerLine[],
 ): (ServerLine & { readonly staying: readonly ServerLine[] })[] {
-  const going = new Set(leaving);
-  const staying = bySection(servers.filter((server) => !going.has(server)));
+  const removed = new Set(leaving);
+  const staying = bySection(servers.filter((server) => !removed.has(server)));
   const firsts = [...bySection(leaving).values()].flatMap((group) => group.slice(0, 1));
   return firsts.map((first) => ({ ...first, staying: staying.get(sectionKey(first.section)) ?? [] }));
 }

@@ -6,13 +6,13 @@ import { joinLines } from "../text/lines.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { HaproxyConfig } from "./config.ts";
-import { type FilePlace, serverPlaceOf, withoutOurMark } from "./edit.ts";
+import { type ServerFileLocation, serverLocationOf, withoutDisabledMark } from "./edit.ts";
 import {
-  type FormerSection,
-  type LostServer,
+  type RecordedSection,
+  type MissingServer,
   lineIdentity,
   mergeRestoredLines,
-  placeLostServers,
+  placeMissingServers,
   withLineEnds,
 } from "./former-positions.ts";
 import { type ConfigLine, type ConfigSection, configLineAt } from "./lines.ts";
@@ -34,19 +34,19 @@ import { haproxyWords } from "./tokens.ts";
  * for a repeated title. The value is the lines, joined by newlines. Server lines are stored as they are. Nearby lines
  * are stored as `~` and four hex digits of their hash, which is enough to find them but not to guess a secret.
  */
-export type KnownLines = Readonly<Record<string, string>>;
+export type RecordedLines = Readonly<Record<string, string>>;
 
 /** The number of lines that are recorded above and below each server line. */
 const LINES_AROUND = 3;
 
 /** Records the hosts' sections. The result is deterministic. @throws Refusal as `serversOfHost` does */
-export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): KnownLines {
+export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): RecordedLines {
   const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
-  const shorten = lineHasher();
+  const hashLine = lineHasher();
   return Object.fromEntries(
     [...sectionsByTitle(lines)]
       .filter(([, [header]]) => header && wanted.has(header.section))
-      .map(([of, section]) => [of, linesOfSection(section, shorten).join("\n")]),
+      .map(([of, section]) => [of, recordSection(section, hashLine).join("\n")]),
   );
 }
 
@@ -59,42 +59,44 @@ export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly 
  */
 export function restoreHostServers(
   config: HaproxyConfig,
-  knownLines: KnownLines,
+  knownLines: RecordedLines,
   host: HostIdentity,
-): { config: HaproxyConfig; restored: FilePlace[] } {
+): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const present = sectionsByTitle(config.lines);
-  const former = Object.entries(knownLines).map(([of, text], at) => formerSection(of, text, at));
-  const servers = bySection(serversOfHost(serverLines(former.flatMap(({ lines }) => lines)), host));
-  const sections = former.flatMap(({ of, path, lines }): FormerSection[] => {
+  const recorded = Object.entries(knownLines).map(([of, text], at) => parseRecordedSection(of, text, at));
+  const servers = bySection(serversOfHost(serverLines(recorded.flatMap(({ lines }) => lines)), host));
+  const sections = recorded.flatMap(({ of, path, lines }): RecordedSection[] => {
     const ofHost = lines[0] && servers.get(sectionKey(lines[0].section));
-    return ofHost ? [{ path, lines, gaps: gapsIn(lines), servers: ofHost, present: present.get(of) ?? [] }] : [];
+    return ofHost ? [{ path, lines, gaps: findGaps(lines), servers: ofHost, present: present.get(of) ?? [] }] : [];
   });
-  const shorten = lineHasher();
-  return putLinesBack(config, sections, host, (line) => (isShown(line) ? lineIdentity(line) : shorten(line.body)));
+  const hashLine = lineHasher();
+  return insertMissingLines(config, sections, host, (line) =>
+    isStoredAsText(line) ? lineIdentity(line) : hashLine(line.body),
+  );
 }
 
 /** @param keyOf maps a current line to the key of its recorded version */
-function putLinesBack(
+function insertMissingLines(
   config: HaproxyConfig,
-  sections: readonly FormerSection[],
+  sections: readonly RecordedSection[],
   host: HostIdentity,
   keyOf: (line: ConfigLine) => string,
-): { config: HaproxyConfig; restored: FilePlace[] } {
+): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const servers = bySection(config.servers);
-  const lacking = sections
-    .map((section) => ({ ...section, missing: missingOf(section, servers, host) }))
+  const incomplete = sections
+    .map((section) => ({ ...section, missing: findMissingServers(section, servers, host) }))
     .filter(({ missing }) => missing.length > 0);
-  for (const { missing } of lacking) refuseUneditable(missing, host);
-  const texts = groupBy(lacking.length > 0 ? config.lines : [], (line) => line.file);
-  const added = lacking.flatMap((section) => {
+  for (const { missing } of incomplete) refuseUneditable(missing, host);
+  const texts = groupBy(incomplete.length > 0 ? config.lines : [], (line) => line.file);
+  const added = incomplete.flatMap((section) => {
     const [header] = section.present;
-    if (!header) return refuseGone(section, host);
-    return placeLostServers(section, section.missing, texts.get(header.file) ?? [], host, keyOf);
+    if (!header) return refuseMissingSection(section, host);
+    return placeMissingServers(section, section.missing, texts.get(header.file) ?? [], host, keyOf);
   });
   const merged = new Map(
-    [...groupBy(added, ({ put }) => put.file)].map(([file, some]) => [
+    [...groupBy(added, ({ put }) => put.file)].map(([file, restoredLines]) => [
       file,
-      mergeRestoredLines(texts.get(file) ?? [], some),
+      mergeRestoredLines(texts.get(file) ?? [], restoredLines),
     ]),
   );
   const numbers = new Map([...merged.values()].flatMap((lines) => lines.map((line, at) => [line, at + 1])));
@@ -104,25 +106,25 @@ function putLinesBack(
       return lines ? joinLines(withLineEnds(lines)) : file.text;
     }),
     restored: added.map(({ server, put }) => ({
-      ...serverPlaceOf({ ...server, line: put }),
+      ...serverLocationOf({ ...server, line: put }),
       line: numbers.get(put) ?? 0,
     })),
   };
 }
 
-function missingOf(
-  { servers: former, present: [header] }: FormerSection,
+function findMissingServers(
+  { servers: recorded, present: [header] }: RecordedSection,
   servers: ReadonlyMap<string, ServerLine[]>,
   host: HostIdentity,
-): LostServer[] {
-  const now = (header && servers.get(sectionKey(header.section))) ?? [];
-  const present = serversOfHost(now, host);
-  if (present.length >= former.length) return [];
+): MissingServer[] {
+  const current = (header && servers.get(sectionKey(header.section))) ?? [];
+  const present = serversOfHost(current, host);
+  if (present.length >= recorded.length) return [];
   const ofHost = new Set(present);
-  const others = now.filter((entry) => !ofHost.has(entry));
+  const others = current.filter((entry) => !ofHost.has(entry));
   const namesOfOthers = new Set(others.map(({ name }) => name));
-  const taken = new Set([...now, ...former].map(({ name }) => name));
-  return former
+  const taken = new Set([...current, ...recorded].map(({ name }) => name));
+  return recorded
     .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
     .map((server) => {
       const isRenamed = namesOfOthers.has(server.name);
@@ -160,7 +162,7 @@ function optionValue(server: ServerLine, option: string): string | undefined {
   return options.includes(option) ? options[options.indexOf(option) + 1] : undefined;
 }
 
-function refuseGone({ path, servers: [first] }: FormerSection, host: HostIdentity): never {
+function refuseMissingSection({ path, servers: [first] }: RecordedSection, host: HostIdentity): never {
   throw new Refusal(
     "no-way-back",
     `${first?.section.title ?? ""} is no longer in ${path}, so "${maskLine(first?.line.body.trim() ?? "")}" of ${host.name} ` +
@@ -168,7 +170,7 @@ function refuseGone({ path, servers: [first] }: FormerSection, host: HostIdentit
   );
 }
 
-/** Groups the lines by section, using the keys of `KnownLines`. */
+/** Groups the lines by section, using the keys of `RecordedLines`. */
 function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]> {
   const counts = new Map<string, number>();
   const sections = [...groupBy(lines, (line) => line.section).values()];
@@ -183,31 +185,31 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
 }
 
 /** A server that this program disabled temporarily is recorded as enabled. */
-function linesOfSection(section: readonly ConfigLine[], shorten: (body: string) => string): string[] {
+function recordSection(section: readonly ConfigLine[], hashLine: (body: string) => string): string[] {
   const isNear = new Uint8Array(section.length);
   section.forEach((line, at) => {
     if (isServer(line)) isNear.fill(1, Math.max(0, at - LINES_AROUND), at + LINES_AROUND + 1);
   });
   return section
     .filter((_, at) => isNear[at] === 1)
-    .map((line) => (isShown(line) ? withoutOurMark(line.body) : shorten(line.body)));
+    .map((line) => (isStoredAsText(line) ? withoutDisabledMark(line.body) : hashLine(line.body)));
 }
 
 const isServer = (line: ConfigLine): boolean => line.keyword === "server";
-const isShown = (line: ConfigLine): boolean => isServer(line) && maskLine(line.body) === line.body;
+const isStoredAsText = (line: ConfigLine): boolean => isServer(line) && maskLine(line.body) === line.body;
 
 /** Returns a function that hashes a line to e.g. `~3f0a`. It caches, since a line may repeat thousands of times. */
 function lineHasher(): (body: string) => string {
-  const known = new Map<string, string>();
+  const cache = new Map<string, string>();
   return (body) => {
-    const short = known.get(body) ?? `~${hash("sha256", body).slice(0, 4)}`;
-    known.set(body, short);
+    const short = cache.get(body) ?? `~${hash("sha256", body).slice(0, 4)}`;
+    cache.set(body, short);
     return short;
   };
 }
 
 /** Parses a recorded section. The real line numbers are unknown, so refusals cite the record instead of the file. */
-function formerSection(
+function parseRecordedSection(
   of: string,
   text: string,
   occurrence: number,
@@ -223,13 +225,13 @@ function formerSection(
  * Finds the lines that may be followed by unrecorded lines, since only three lines on each side of a server are
  * recorded. A hashed server line looks like any other line here, so more than six hashes may appear in a row.
  */
-function gapsIn(lines: readonly ConfigLine[]): Set<ConfigLine> {
+function findGaps(lines: readonly ConfigLine[]): Set<ConfigLine> {
   const gaps = new Set<ConfigLine>();
-  let since = 0;
+  let linesSinceServer = 0;
   lines.forEach((line, at) => {
-    since = isServer(line) ? 0 : since + 1;
-    const until = lines.slice(at + 1, at + 1 + LINES_AROUND).findIndex(isServer);
-    if (since >= LINES_AROUND && until < 0) gaps.add(line);
+    linesSinceServer = isServer(line) ? 0 : linesSinceServer + 1;
+    const nextServer = lines.slice(at + 1, at + 1 + LINES_AROUND).findIndex(isServer);
+    if (linesSinceServer >= LINES_AROUND && nextServer < 0) gaps.add(line);
   });
   return gaps;
 }

@@ -22,25 +22,25 @@ const FAMILY = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[4
 const TAKES_VALUE =
   /^(?:cookie|track|redir|name|sni|id|observe|on-error|on-marked-down|on-marked-up|agent-send|namespace)$/;
 /** openshift-ansible (roles/openshift_loadbalancer) names servers by position, so such a name identifies no host. */
-const STOCK_NAME = /^master\d+$/;
+const DEFAULT_SERVER_NAME = /^master\d+$/;
 
 /** Parses all `server` lines in file order. @throws Refusal if one has an unclosed quote or no address */
 export function serverLines(lines: readonly ConfigLine[]): ServerLine[] {
-  const noted = new Map<ConfigSection, boolean>();
+  const disabledByDefault = new Map<ConfigSection, boolean>();
   const inherited = (section: ConfigSection | undefined): boolean =>
-    section !== undefined && (noted.get(section) ?? inherited(section.defaults));
+    section !== undefined && (disabledByDefault.get(section) ?? inherited(section.defaults));
   return lines.flatMap((line) => {
     const { keyword } = line;
     if (keyword === "default-server") {
-      noted.set(line.section, isDisabled(line.words, inherited(line.section), 1));
+      disabledByDefault.set(line.section, isDisabled(line.words, inherited(line.section), 1));
     }
-    return keyword === "server" && hasServers(line.section) ? [readServerLine(line, inherited(line.section))] : [];
+    return keyword === "server" && hasServers(line.section) ? [parseServerLine(line, inherited(line.section))] : [];
   });
 }
 
 export const hasServers = ({ kind }: ConfigSection): boolean => kind === "backend" || kind === "listen";
 
-function readServerLine(line: ConfigLine, inherited: boolean): ServerLine {
+function parseServerLine(line: ConfigLine, inherited: boolean): ServerLine {
   const { words } = line;
   const [, name, address] = words;
   if (line.unbalanced)
@@ -67,7 +67,7 @@ export const lineRefusal = (code: RefusalCode, line: ConfigLine, text: string): 
   new Refusal(code, `${lineLocation(line)} ${text}`, { about: lineLocation(line) });
 
 /** Returns e.g. `line 12`, preceded by the path if the line is not in the same file as `from`. */
-export function locationSeenFrom(from: ConfigLine, { file, number }: ConfigLine): string {
+export function relativeLocation(from: ConfigLine, { file, number }: ConfigLine): string {
   return file.path === from.file.path ? `line ${number}` : `${file.path} line ${number}`;
 }
 
@@ -119,15 +119,15 @@ export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity
   const isHost = addressMatcher(host);
   const byAddress = servers.filter(({ machine }) => isHost(machine));
   const byName = servers.filter((server) => server.name === host.name && !isHost(server.machine));
-  const foreign = new Set(byName.filter((server) => namesAnotherMachine(server, host)));
+  const foreign = new Set(byName.filter((server) => hasOtherAddress(server, host)));
   refuseContradictions([...foreign], byAddress, host);
   const named = byName.filter((server) => !foreign.has(server));
   const matching = new Set([...byAddress, ...named]);
-  refuseHiddenAddresses(servers, matching, host);
+  refuseEnvAddresses(servers, matching, host);
   return servers.filter((server) => matching.has(server));
 }
 
-function namesAnotherMachine(server: ServerLine, host: HostIdentity): boolean {
+function hasOtherAddress(server: ServerLine, host: HostIdentity): boolean {
   return isIpLiteral(server.machine) && host.addresses.some(isIpLiteral);
 }
 
@@ -136,23 +136,23 @@ function refuseContradictions(
   byAddress: readonly ServerLine[],
   host: HostIdentity,
 ): void {
-  if (foreign.length === 0 || STOCK_NAME.test(host.name)) return;
+  if (foreign.length === 0 || DEFAULT_SERVER_NAME.test(host.name)) return;
   const sections = bySection(byAddress);
   for (const { line, section, address } of foreign) {
     const other = sections.get(sectionKey(section))?.find((each) => each.name !== host.name);
     const misnamed = `calls ${address} by the name ${host.name}`;
-    const refusal = (code: RefusalCode, why: string): Refusal =>
-      lineRefusal(code, line, `${misnamed}, ${why}; correct the one that is wrong, then try again`);
+    const refusal = (code: RefusalCode, reason: string): Refusal =>
+      lineRefusal(code, line, `${misnamed}, ${reason}; correct the one that is wrong, then try again`);
     if (!other && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
       throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
     if (!other) continue;
-    const why = `but line ${other.line.number} gives ${host.name}'s address ${other.address} to ${other.name}`;
-    throw refusal("server-named-twice", why);
+    const reason = `but line ${other.line.number} gives ${host.name}'s address ${other.address} to ${other.name}`;
+    throw refusal("server-named-twice", reason);
   }
 }
 
 /** An address from an environment variable may be the host's, so it is refused in API pools that lack the host. */
-function refuseHiddenAddresses(
+function refuseEnvAddresses(
   servers: readonly ServerLine[],
   matching: ReadonlySet<ServerLine>,
   host: HostIdentity,

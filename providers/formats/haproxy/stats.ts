@@ -23,7 +23,7 @@ const SERVER_TYPE = "2";
  * haproxy management guide, "CSV format".
  * @throws Refusal if the header or a server's value is missing, because truncated output cannot be trusted
  */
-export function statsOf(csv: string): ServerStats[] {
+export function parseServerStats(csv: string): ServerStats[] {
   const rows = csv.split(/\r?\n/).map((text, index) => ({ text, line: index + 1 }));
   const header = rows.find(({ text }) => text.startsWith("# pxname,svname"));
   if (!header)
@@ -34,16 +34,16 @@ export function statsOf(csv: string): ServerStats[] {
   const columns = header.text.slice("# ".length).split(",");
   return rows
     .filter(({ text, line }) => line > header.line && text.trim() !== "")
-    .map(({ text, line }) => ({ line, row: new Map(fieldsOf(text).map((field, at) => [columns[at] ?? "", field])) }))
+    .map(({ text, line }) => ({ line, row: new Map(splitCsvRow(text).map((field, at) => [columns[at] ?? "", field])) }))
     .filter(({ row }) => isServer(row))
-    .map(({ row, line }) => statsOfRow(row, line));
+    .map(({ row, line }) => parseStatsRow(row, line));
 }
 
 function isServer(row: ReadonlyMap<string, string>): boolean {
   return !NOT_SERVERS.has(row.get("svname") ?? "") && (row.get("type") ?? SERVER_TYPE) === SERVER_TYPE;
 }
 
-function statsOfRow(row: ReadonlyMap<string, string>, line: number): ServerStats {
+function parseStatsRow(row: ReadonlyMap<string, string>, line: number): ServerStats {
   const backend = row.get("pxname") ?? "";
   const server = row.get("svname") ?? "";
   const status = row.get("status") ?? "";
@@ -58,6 +58,6 @@ function statsOfRow(row: ReadonlyMap<string, string>, line: number): ServerStats
 }
 
 /** Splits a CSV row. `last_chk` and `check_desc` may be quoted and contain commas. */
-function fieldsOf(row: string): string[] {
+function splitCsvRow(row: string): string[] {
   return [...row.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(([, quoted, plain]) => quoted ?? plain ?? "");
 }

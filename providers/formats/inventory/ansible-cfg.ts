@@ -8,12 +8,14 @@ import { Refusal } from "../text/refusal.ts";
 const remedy = "name a file or folder in openshift-masters:inventory.path";
 
 /** Returns `inventory` in `[defaults]`, if set. @throws Refusal if the file is invalid or has no single inventory */
-export function inventoryOfAnsibleCfg(text: string, path: string): string | undefined {
-  const named = cfgOptions(text, path).filter(({ key }) => key === "inventory");
-  const inDefaults = named.filter(({ section }) => section === "defaults");
+export function parseInventoryOption(text: string, path: string): string | undefined {
+  const inventoryOptions = parseCfgOptions(text, path).filter(({ key }) => key === "inventory");
+  const inDefaults = inventoryOptions.filter(({ section }) => section === "defaults");
   // Options in [DEFAULT] apply to every section that exists in the file.
-  const general = /^\s*\[defaults\]/m.test(text) ? named.filter(({ section }) => section === "DEFAULT") : [];
-  const values = (inDefaults.length > 0 ? inDefaults : general).map(({ value }) => value.join("\n").trim());
+  const fallbacks = /^\s*\[defaults\]/m.test(text)
+    ? inventoryOptions.filter(({ section }) => section === "DEFAULT")
+    : [];
+  const values = (inDefaults.length > 0 ? inDefaults : fallbacks).map(({ value }) => value.join("\n").trim());
   if (new Set(values).size > 1)
     throw new Refusal(
       "ansible-cfg",
@@ -40,8 +42,8 @@ const variableOfOption = new Map<string, string>(logInSettings.map(([variable, o
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Like `logInOfAnsibleCfg`, but reads the environment, which overrides the file. */
-export const logInOfEnvironment = (environment: Environment): Map<string, string> =>
+/** Like `loginFromAnsibleCfg`, but reads the environment, which overrides the file. */
+export const loginFromEnvironment = (environment: Environment): Map<string, string> =>
   new Map(
     logInSettings.flatMap(([variable, , name]): [string, string][] => {
       const value = ownValue(environment, name);
@@ -61,9 +63,9 @@ export const expandVariables = (path: string, environment: Environment): string 
 export const isUnexpandedPath = (path: string): boolean => /^~[^/]|\$[\w{]/.test(path);
 
 /** Returns the login settings, keyed by inventory variable name. @throws Refusal if Ansible could not read the file */
-export const logInOfAnsibleCfg = (text: string, path: string): Map<string, string> =>
+export const loginFromAnsibleCfg = (text: string, path: string): Map<string, string> =>
   new Map(
-    cfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {
+    parseCfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {
       const variable = variableOfOption.get(`${section} ${key}`);
       const written = value.join(" ").trim();
       return variable === undefined ? [] : [[variable, written.replace(/^(["'])(.*)\1$/, "$2")]];
@@ -78,10 +80,10 @@ interface CfgOption {
   readonly value: string[];
 }
 
-function cfgOptions(text: string, path: string): CfgOption[] {
-  const broken = (line: number, why: string) =>
-    new Refusal("ansible-cfg", `Ansible cannot read ${path}: line ${line} ${why}; mend it, or ${remedy}`);
-  if (text.startsWith("\ufeff")) throw broken(1, "begins with a byte order mark");
+function parseCfgOptions(text: string, path: string): CfgOption[] {
+  const syntaxRefusal = (line: number, reason: string) =>
+    new Refusal("ansible-cfg", `Ansible cannot read ${path}: line ${line} ${reason}; mend it, or ${remedy}`);
+  if (text.startsWith("\ufeff")) throw syntaxRefusal(1, "begins with a byte order mark");
   const options: CfgOption[] = [];
   let section: string | undefined;
   let last: CfgOption | undefined;
@@ -101,9 +103,9 @@ function cfgOptions(text: string, path: string): CfgOption[] {
       last = undefined;
       continue;
     }
-    if (section === undefined) throw broken(at + 1, "stands in front of the first section, such as [defaults]");
+    if (section === undefined) throw syntaxRefusal(at + 1, "stands in front of the first section, such as [defaults]");
     const [, key, value = ""] = /^([^=:]+)[=:](.*)$/s.exec(content) ?? [];
-    if (key === undefined) throw broken(at + 1, "is neither a section nor `key = value`");
+    if (key === undefined) throw syntaxRefusal(at + 1, "is neither a section nor `key = value`");
     last = { section, key: key.trim().toLowerCase(), value: [value.trim()] };
     options.push(last);
   }

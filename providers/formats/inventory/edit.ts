@@ -11,17 +11,11 @@ import {
   readInventoryPart,
 } from "./files.ts";
 import { restoreToIni } from "./ini/restore.ts";
-import { proveEdit } from "./model/compare.ts";
+import { verifyInventoryEdit } from "./model/compare.ts";
 import { findMoveToFront } from "./model/first.ts";
 import { anyHostMatcher } from "./model/host-names.ts";
-import type { GroupPlace, InventoryForm } from "./model/inventory.ts";
-import {
-  type KeptGroup,
-  groupsKeptWith,
-  groupsOfEtcdAlone,
-  proveLeftEtcd,
-  verifyKeptGroups,
-} from "./model/leave-group.ts";
+import type { GroupLocation, InventoryFormat } from "./model/inventory.ts";
+import { type KeptGroup, groupsToKeep, etcdOnlyGroups, verifyLeftEtcd, verifyKeptGroups } from "./model/leave-group.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
 /** A host that must be listed first in a group. */
@@ -81,7 +75,7 @@ export interface EditedInventories {
  */
 export function editInventory(
   text: string,
-  form: InventoryForm,
+  form: InventoryFormat,
   leaving: readonly LeavingIdentity[],
   firsts: readonly FirstOfGroup[] = [],
 ): InventoryEdit {
@@ -99,9 +93,9 @@ export function editInventories(
   firsts: readonly FirstOfGroup[] = [],
 ): EditedInventories {
   const { wholly: names, onlyEtcd, keeps } = leavingNamesIn(before, leaving);
-  const partly = new Set([...onlyEtcd, ...keeps.keys()]);
-  let after = outOfEtcd(withoutNames(before, names), onlyEtcd);
-  for (const [name, kept] of keeps) after = onlyInGroups(after, name, kept);
+  const partialNames = new Set([...onlyEtcd, ...keeps.keys()]);
+  let after = removeFromEtcd(withoutNames(before, names), onlyEtcd);
+  for (const [name, kept] of keeps) after = keepOnlyInGroups(after, name, kept);
   const dropped = after.files.map(({ text }) => text);
   const moved: (FirstOfGroup & { path: string })[] = [];
   for (const first of firsts) {
@@ -124,24 +118,28 @@ export function editInventories(
   }
   if (after.files.every(({ text }, at) => text === before.files[at]?.text)) return { edits: [], after };
   const movedNames = moved.flatMap(({ host }) => [...namesInInventory(before, host)]);
-  proveEdit(before.resolved, after.resolved, { leaving: names, partly, moved: new Set(movedNames) });
+  verifyInventoryEdit(before.resolved, after.resolved, {
+    leaving: names,
+    partly: partialNames,
+    moved: new Set(movedNames),
+  });
   for (const { group, host } of moved) {
-    const now = after.resolved.groups.get(group)?.hosts[0] ?? "nobody";
-    if (!namesInInventory(before, host).has(now))
+    const current = after.resolved.groups.get(group)?.hosts[0] ?? "nobody";
+    if (!namesInInventory(before, host).has(current))
       throw new Refusal(
         "first-shares-lines",
-        `${host.name} is to be the first of [${group}] in the inventory, and ${now} would be, since groups share their lines; write them apart by hand`,
+        `${host.name} is to be the first of [${group}] in the inventory, and ${current} would be, since groups share their lines; write them apart by hand`,
         { about: group },
       );
   }
-  const isIdentified = anyHostMatcher(leaving);
-  const identifies = ({ path }: NamedText): boolean =>
+  const isLeavingAddress = anyHostMatcher(leaving);
+  const identifiesHost = ({ path }: NamedText): boolean =>
     before.files.some(
       (file) =>
         file.path === path &&
         file.inventory.hosts.some(
           ({ name, variables }) =>
-            (names.has(name) || partly.has(name)) && (hasAddress(variables) || isIdentified(name)),
+            (names.has(name) || partialNames.has(name)) && (hasAddress(variables) || isLeavingAddress(name)),
         ),
     );
   const edits = after.files
@@ -152,51 +150,51 @@ export function editInventories(
       moved: moved.filter((entry) => entry.path === path).map(({ group, host }) => ({ group, host })),
     }))
     .filter(({ text }, at) => text !== before.files[at]?.text)
-    .toSorted((a, b) => Number(identifies(a)) - Number(identifies(b)));
+    .toSorted((a, b) => Number(identifiesHost(a)) - Number(identifiesHost(b)));
   return { edits, after };
 }
 
 /** @throws Refusal if a name cannot be removed from `[etcd]` without other effects */
-function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
+function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
   if (names.size === 0) return before;
-  const after = withoutNames(before, names, groupsOfEtcdAlone(before.resolved));
-  for (const name of names) proveLeftEtcd(before, after.resolved, name);
+  const after = withoutNames(before, names, etcdOnlyGroups(before.resolved));
+  for (const name of names) verifyLeftEtcd(before, after.resolved, name);
   return after;
 }
 
 /** @throws Refusal if the name cannot be kept in only these groups */
-function onlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
-  const kept = groupsKeptWith(before.resolved, groups);
+function keepOnlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
+  const kept = groupsToKeep(before.resolved, groups);
   const left = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
   const after = withoutNames(before, new Set([name]), left);
   verifyKeptGroups(before.resolved, after.resolved, name, groups);
   return after;
 }
 
-const withoutNames = (now: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
+const withoutNames = (current: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
   withFileTexts(
-    now,
-    now.files.map((file) => file.drop(names, groups).text),
+    current,
+    current.files.map((file) => file.drop(names, groups).text),
   );
 
 const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
   variables.has("ansible_host") || variables.has("ansible_ssh_host");
 
-function withFileTexts(now: Inventories, texts: readonly string[]): Inventories {
-  if (now.files.every(({ text }, at) => text === texts[at])) return now;
+function withFileTexts(current: Inventories, texts: readonly string[]): Inventories {
+  if (current.files.every(({ text }, at) => text === texts[at])) return current;
   return joinInventories(
-    now.files.map((file, at) => {
+    current.files.map((file, at) => {
       const text = texts[at] ?? file.text;
-      return text === file.text ? file : readInventoryPart({ path: file.path, text }, now.files.length > 1);
+      return text === file.text ? file : readInventoryPart({ path: file.path, text }, current.files.length > 1);
     }),
-    now.beside,
+    current.beside,
   );
 }
 
 /** The inventory's text after a host is restored, and the positions of the restored lines. */
 export interface RestoredText {
   readonly text: string;
-  readonly restored: readonly GroupPlace[];
+  readonly restored: readonly GroupLocation[];
 }
 
 /**
@@ -210,7 +208,7 @@ export function restoreNames(
   inventory: string,
   previous: string,
   names: ReadonlySet<string>,
-  form: InventoryForm,
+  form: InventoryFormat,
   isWanted: (group: string) => boolean = () => true,
 ): RestoredText {
   if (form === "ini") return restoreToIni(inventory, previous, names, isWanted);

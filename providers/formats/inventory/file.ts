@@ -2,7 +2,7 @@
 import { dropFromIni, inventoryOfIni, toFrontOfIni } from "./ini/edit.ts";
 import { readIni } from "./ini/read.ts";
 import type { MoveToFront } from "./model/first.ts";
-import type { GroupPlace, Inventory, InventoryForm } from "./model/inventory.ts";
+import type { GroupLocation, Inventory, InventoryFormat } from "./model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 import { dropFromYaml } from "./yaml/cut.ts";
 import { readYamlPairs } from "./yaml/read.ts";
@@ -18,15 +18,15 @@ export interface InventoryFile {
    * `m[1:3]` without m2 becomes `m1` and `m3`, both with the range's variables. Source: OpenShift 3.11 Day Two
    * Operations Guide, "Decommissioning a master host".
    */
-  drop(names: ReadonlySet<string>, groups?: ReadonlySet<string>): { text: string; dropped: GroupPlace[] };
+  drop(names: ReadonlySet<string>, groups?: ReadonlySet<string>): { text: string; dropped: GroupLocation[] };
   toFront(move: MoveToFront): string;
 }
 
 /** @throws Refusal with the number of the line that cannot be parsed */
-export function readInventory(text: string, form: InventoryForm): InventoryFile {
+export function readInventory(text: string, form: InventoryFormat): InventoryFile {
   if (form === "ini") {
     const lines = readIni(text);
-    return asFile(
+    return createInventoryFile(
       text,
       inventoryOfIni(lines),
       (names, groups) => dropFromIni(lines, names, groups),
@@ -34,7 +34,7 @@ export function readInventory(text: string, form: InventoryForm): InventoryFile 
     );
   }
   const file = readYamlPairs(text);
-  return asFile(
+  return createInventoryFile(
     text,
     file.inventory,
     (names, groups) => dropFromYaml(file, names, groups),
@@ -42,7 +42,7 @@ export function readInventory(text: string, form: InventoryForm): InventoryFile 
   );
 }
 
-function asFile(
+function createInventoryFile(
   text: string,
   inventory: Inventory,
   drop: InventoryFile["drop"],

@@ -3,7 +3,7 @@ import type { HostIdentity } from "../addresses.ts";
 import { withRefusalContext } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
 import { namesOfHost } from "./model/host-names.ts";
-import { type HostDeclaration, type VarsFiles, inventoryForm, noVarsFiles } from "./model/inventory.ts";
+import { type HostDeclaration, type VarsFiles, detectInventoryFormat, noVarsFiles } from "./model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 
 /** A file's path and text. The file extension helps to decide how it is parsed. */
@@ -13,7 +13,7 @@ export interface NamedText {
 }
 
 /** Sorts paths as Ansible does: bytewise, one path component at a time. */
-export function byAnsibleOrder(a: Pick<NamedText, "path">, b: Pick<NamedText, "path">): number {
+export function compareAnsibleOrder(a: Pick<NamedText, "path">, b: Pick<NamedText, "path">): number {
   const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
   return first && second ? Buffer.compare(first, second) : 0;
 }
@@ -31,15 +31,15 @@ export interface Inventories {
 }
 
 /** @throws Refusal with the line number, and with the path if there are several files */
-export const readInventories = (texts: readonly NamedText[], beside: VarsFiles = noVarsFiles): Inventories =>
+export const readInventories = (texts: readonly NamedText[], varsFiles: VarsFiles = noVarsFiles): Inventories =>
   joinInventories(
     texts.map((text) => readInventoryPart(text, texts.length > 1)),
-    beside,
+    varsFiles,
   );
 
 /** @throws Refusal as `readInventories` does */
 export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boolean): InventoryPart {
-  const read = () => readInventory(text, inventoryForm({ path, text }));
+  const read = () => readInventory(text, detectInventoryFormat({ path, text }));
   const file = isOneOfSeveral ? withRefusalContext(path, read) : read();
   return {
     path,
@@ -50,7 +50,7 @@ export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boo
   };
 }
 
-export function joinInventories(files: Inventories["files"], beside: VarsFiles): Inventories {
+export function joinInventories(files: Inventories["files"], varsFiles: VarsFiles): Inventories {
   const [only] = files;
   const hosts =
     files.length === 1 && only
@@ -61,9 +61,9 @@ export function joinInventories(files: Inventories["files"], beside: VarsFiles):
     inventory: { hosts },
     resolved: resolveInventory(
       files.map(({ inventory }) => inventory),
-      beside,
+      varsFiles,
     ),
-    beside,
+    beside: varsFiles,
   };
 }
 

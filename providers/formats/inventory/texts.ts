@@ -4,7 +4,7 @@ import { type Inventories, type NamedText, readInventories } from "./files.ts";
 import { type VarsFiles, noVarsFiles } from "./model/inventory.ts";
 
 /** The cached parse result, last edit, and last result of `other`. */
-interface KnownOfTexts {
+interface InventoryCache {
   read?: Inventories;
   edit?: { readonly asked: string; readonly made: EditedInventories };
   other?: InventoryTexts;
@@ -15,22 +15,22 @@ export class InventoryTexts<File extends NamedText = NamedText> {
   readonly files: readonly File[];
   /** The variables from the `group_vars` and `host_vars` folders next to the inventory. */
   readonly beside: VarsFiles;
-  readonly #known: KnownOfTexts;
+  readonly #cache: InventoryCache;
 
   /** @param previous an earlier instance, whose cache is reused if its files are identical */
-  constructor(files: readonly File[], like?: InventoryTexts, beside = like?.beside ?? noVarsFiles) {
-    this.beside = beside;
+  constructor(files: readonly File[], previous?: InventoryTexts, varsFiles = previous?.beside ?? noVarsFiles) {
+    this.beside = varsFiles;
     this.files = files;
     const isSame =
-      like?.beside === beside &&
-      like.files.length === files.length &&
-      files.every(({ path, text }, at) => path === like.files[at]?.path && text === like.files[at].text);
-    this.#known = isSame ? like.#known : {};
+      previous?.beside === varsFiles &&
+      previous.files.length === files.length &&
+      files.every(({ path, text }, at) => path === previous.files[at]?.path && text === previous.files[at].text);
+    this.#cache = isSame ? previous.#cache : {};
   }
 
   /** @throws Refusal as `readInventories` does */
   read(): Inventories {
-    return (this.#known.read ??= readInventories(this.files, this.beside));
+    return (this.#cache.read ??= readInventories(this.files, this.beside));
   }
 
   /**
@@ -38,16 +38,16 @@ export class InventoryTexts<File extends NamedText = NamedText> {
    * the same edit. @throws Refusal as `editInventories` does
    */
   edited(leaving: readonly LeavingIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {
-    const question = JSON.stringify([leaving, firsts]);
-    if (this.#known.edit?.asked !== question)
-      this.#known.edit = { asked: question, made: editInventories(this.read(), leaving, firsts) };
-    return this.#known.edit.made;
+    const cacheKey = JSON.stringify([leaving, firsts]);
+    if (this.#cache.edit?.asked !== cacheKey)
+      this.#cache.edit = { asked: cacheKey, made: editInventories(this.read(), leaving, firsts) };
+    return this.#cache.edit.made;
   }
 
   /** Returns another version of the inventory, e.g. as committed in git or with more files. The last one is cached. */
   other<Other extends NamedText>(files: readonly Other[]): InventoryTexts<Other> {
-    const other = new InventoryTexts(files, this.#known.other, this.beside);
-    this.#known.other = other;
+    const other = new InventoryTexts(files, this.#cache.other, this.beside);
+    this.#cache.other = other;
     return other;
   }
 }

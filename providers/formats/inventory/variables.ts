@@ -1,5 +1,5 @@
 /** The inventory variables for a host's address and login, and the conversion of their values to text. */
-import { pythonString } from "./model/host-names.ts";
+import { unquotePython } from "./model/host-names.ts";
 import type { VariableValue, Variables } from "./model/inventory.ts";
 
 /** The variable names for each setting. As in Ansible, the first one that is set wins. */
@@ -28,7 +28,7 @@ export const usedVariableNames: ReadonlySet<string> = new Set([
 ]);
 
 /** A placeholder for a value that only Ansible can read. */
-export const sealedValue: VariableValue = { form: "yaml", text: "!vault" };
+export const opaqueValue: VariableValue = { form: "yaml", text: "!vault" };
 
 /** Keeps only the variables that this program uses. A password is replaced by a placeholder. */
 export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): Variables =>
@@ -37,14 +37,14 @@ export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): 
       .filter(([name]) => usedVariableNames.has(name))
       .map(([name, value]) => [
         name,
-        passwordVariables.includes(name) && valueAsText(value) !== "" ? sealedValue : value,
+        passwordVariables.includes(name) && valueAsText(value) !== "" ? opaqueValue : value,
       ]),
   );
 
 /** Returns a value without its quotes and escapes. Null gives "", and an encrypted value gives undefined. */
 export function valueAsText({ form, text }: VariableValue): string | undefined {
   if (form === "ini") {
-    const inner = pythonString(text);
+    const inner = unquotePython(text);
     // A Python literal may be followed by a comment.
     return inner === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : inner.replace(/\\(["'\\])/g, "$1");
   }

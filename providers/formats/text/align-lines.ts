@@ -4,7 +4,7 @@
 type Alignment = (number | undefined)[];
 
 /** Comparing this many pairs of lines takes about 10 ms. Longer texts are first split at lines that they share. */
-const AFFORDABLE = 2_000_000;
+const MAX_TABLE_SIZE = 2_000_000;
 
 /**
  * Finds each line of `before` in `after`. Repeated lines, such as blank ones, keep their order. If there are several
@@ -16,7 +16,7 @@ export function alignLines(
   after: readonly string[],
   gaps: ReadonlySet<number> = new Set(),
 ): Alignment {
-  if (before.length * after.length <= AFFORDABLE) return alignByTable(before, after, gaps);
+  if (before.length * after.length <= MAX_TABLE_SIZE) return alignByTable(before, after, gaps);
   const shorter = Math.min(before.length, after.length);
   let head = 0;
   while (head < shorter && before[head] === after[head]) head++;
@@ -35,8 +35,8 @@ const shifted = (alignment: Alignment, by: number): Alignment =>
 
 /** Splits at lines that occur exactly once in both texts, and aligns the parts. Without any, nothing matches. */
 function alignMiddle(before: readonly string[], after: readonly string[]): Alignment {
-  if (before.length * after.length <= AFFORDABLE) return alignByTable(before, after, new Set());
-  const anchors = rising(onceInBoth(before, after));
+  if (before.length * after.length <= MAX_TABLE_SIZE) return alignByTable(before, after, new Set());
+  const anchors = longestIncreasing(uniqueCommonLines(before, after));
   if (anchors.length === 0) return before.map(() => undefined);
   const ends = [...anchors, { i: before.length, j: after.length }];
   let from = { i: 0, j: 0 };
@@ -52,22 +52,22 @@ interface Pair {
   readonly j: number;
 }
 
-function onceInBoth(before: readonly string[], after: readonly string[]): Pair[] {
-  const there = placesOnce(after);
-  return [...placesOnce(before)].flatMap(([key, i]) => {
-    const j = there.get(key);
+function uniqueCommonLines(before: readonly string[], after: readonly string[]): Pair[] {
+  const afterIndexes = uniqueLineIndexes(after);
+  return [...uniqueLineIndexes(before)].flatMap(([key, i]) => {
+    const j = afterIndexes.get(key);
     return i === undefined || j === undefined ? [] : [{ i, j }];
   });
 }
 
-function placesOnce(keys: readonly string[]): Map<string, number | undefined> {
+function uniqueLineIndexes(keys: readonly string[]): Map<string, number | undefined> {
   const places = new Map<string, number | undefined>();
   keys.forEach((key, at) => places.set(key, places.has(key) ? undefined : at));
   return places;
 }
 
 /** Finds the longest subsequence of the pairs (sorted by `i`) in which `j` increases, using patience sorting. */
-function rising(pairs: readonly Pair[]): Pair[] {
+function longestIncreasing(pairs: readonly Pair[]): Pair[] {
   const piles: { pair: Pair; under: number }[][] = [];
   for (const pair of pairs) {
     let low = 0;
@@ -93,26 +93,27 @@ function rising(pairs: readonly Pair[]): Pair[] {
  */
 function alignByTable(before: readonly string[], after: readonly string[], gaps: ReadonlySet<number>): Alignment {
   const width = after.length + 1;
-  const worth = Math.min(before.length, after.length) + 1;
+  const matchScore = Math.min(before.length, after.length) + 1;
   const best = new Uint32Array((before.length + 1) * width);
-  const met = new Uint32Array((before.length + 1) * width);
+  const ifMatched = new Uint32Array((before.length + 1) * width);
   for (let i = before.length - 1; i >= 0; i--) {
     const bonus = gaps.has(i) ? 0 : 1;
     for (let j = after.length - 1; j >= 0; j--) {
-      const here = i * width + j;
-      const next = here + width + 1;
+      const cell = i * width + j;
+      const next = cell + width + 1;
       if (before[i] === after[j]) {
-        met[here] = worth + Math.max(best[next] ?? 0, (met[next] ?? 0) > 0 ? (met[next] ?? 0) + bonus : 0);
+        ifMatched[cell] =
+          matchScore + Math.max(best[next] ?? 0, (ifMatched[next] ?? 0) > 0 ? (ifMatched[next] ?? 0) + bonus : 0);
       }
-      best[here] = Math.max(met[here] ?? 0, best[here + 1] ?? 0, best[here + width] ?? 0);
+      best[cell] = Math.max(ifMatched[cell] ?? 0, best[cell + 1] ?? 0, best[cell + width] ?? 0);
     }
   }
-  return follow(best, met, before.length, width, gaps);
+  return traceAlignment(best, ifMatched, before.length, width, gaps);
 }
 
-function follow(
+function traceAlignment(
   best: Uint32Array,
-  met: Uint32Array,
+  ifMatched: Uint32Array,
   height: number,
   width: number,
   gaps: ReadonlySet<number>,
@@ -120,15 +121,15 @@ function follow(
   const aligned = Array.from({ length: height }, (): number | undefined => undefined);
   let bonus = 0;
   for (let i = 0, j = 0; i < height && j < width - 1;) {
-    const here = i * width + j;
-    const [now = 0, whenMet = 0] = [best[here], met[here]];
-    if (whenMet > 0 && whenMet + bonus >= now) {
+    const cell = i * width + j;
+    const [bestScore = 0, matchedScore = 0] = [best[cell], ifMatched[cell]];
+    if (matchedScore > 0 && matchedScore + bonus >= bestScore) {
       bonus = gaps.has(i) ? 0 : 1;
       aligned[i++] = j++;
       continue;
     }
     bonus = 0;
-    if ((best[here + width] ?? 0) === now) i++;
+    if ((best[cell + width] ?? 0) === bestScore) i++;
     else j++;
   }
   return aligned;

@@ -13,9 +13,9 @@ export function splitLines(text: string): TextLine[] {
 export function mapLines<T>(text: string, to: (body: string, eol: string) => T): T[] {
   const mapped: T[] = [];
   for (let start = 0; start < text.length;) {
-    const feed = text.indexOf("\n", start);
-    const end = feed < 0 ? text.length : feed;
-    const eol = feed < 0 ? "" : feed > start && text.charAt(feed - 1) === "\r" ? "\r\n" : "\n";
+    const newline = text.indexOf("\n", start);
+    const end = newline < 0 ? text.length : newline;
+    const eol = newline < 0 ? "" : newline > start && text.charAt(newline - 1) === "\r" ? "\r\n" : "\n";
     mapped.push(to(text.slice(start, eol === "\r\n" ? end - 1 : end), eol));
     start = end + 1;
   }
@@ -47,9 +47,9 @@ export interface Insertion {
 
 /** Two insertions at the same index keep their order. */
 export const withInsertions = (lines: readonly TextLine[], insertions: readonly Insertion[]): readonly TextLine[] =>
-  insertions.toSorted((a, b) => a.at - b.at).reduceRight(inserted, lines);
+  insertions.toSorted((a, b) => a.at - b.at).reduceRight(applyInsertion, lines);
 
-function inserted(lines: readonly TextLine[], { at, replaced, lines: added }: Insertion): readonly TextLine[] {
+function applyInsertion(lines: readonly TextLine[], { at, replaced, lines: added }: Insertion): readonly TextLine[] {
   const cleared = [...lines.slice(0, at), ...lines.slice(at + replaced)];
   return added.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, at, line), cleared);
 }

@@ -4,7 +4,7 @@ const secretWord =
   "(?:pass(?:word|phrase|wd)?|secret|token|auth(?:entication|orization)?|encryption|credential|private|api_?key|bindpw)";
 export const isSecretKey = (key: string): boolean => new RegExp(secretWord, "i").test(key);
 
-const keyed = new RegExp(
+const secretAssignment = new RegExp(
   String.raw`(?<![\w.-])(["']?[\w.-]*${secretWord}[\w.-]*["']?(?:\s*[:=]\s*|\s+))("(?:\\.|[^"\\])*(?:"|$)|'[^']*(?:'|$)|\S.*?(?=\s+[\w.-]+=|$))`,
   "gi",
 );
@@ -18,5 +18,5 @@ export function maskLine(line: string): string {
   return line
     .replace(/(:\/\/[^\s/:@]*:)[^\s@]+@/g, "$1[masked]@")
     .replace(/[A-Za-z0-9+/=]{60,}/g, "[masked]")
-    .replace(keyed, "$1[masked]");
+    .replace(secretAssignment, "$1[masked]");
 }

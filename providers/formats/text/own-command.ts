@@ -15,7 +15,7 @@ export const ownCommand = (verb: string, ...words: readonly string[]): string =>
     ? ["npm", "run", verb, ...(words.length === 0 ? [] : ["--", ...words])].join(" ")
     : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
 
-export interface ManualPlace {
+export interface ManualLocation {
   /** The path of the page, relative to the root of the package. */
   readonly page: string;
   /** A heading on that page. */
@@ -23,5 +23,5 @@ export interface ManualPlace {
 }
 
 /** Formats the last line of a refusal or help text. The full path comes last, so that it is easy to copy. */
-export const manualLine = ({ page, section }: ManualPlace): string =>
+export const manualLine = ({ page, section }: ManualLocation): string =>
   `More ${section === undefined ? "" : `under "${section}" `}in ${programRoot}/${page}`;

@@ -41,8 +41,8 @@ export function escapeControls(text: string, keepLayout = false): string {
 }
 
 /** Lists the first items and counts the rest, e.g. `a, b and 3 more`. */
-export const truncatedList = (all: readonly string[], most: number): string =>
-  all.length <= most ? all.join(", ") : `${all.slice(0, most).join(", ")} and ${all.length - most} more`;
+export const truncatedList = (all: readonly string[], maxItems: number): string =>
+  all.length <= maxItems ? all.join(", ") : `${all.slice(0, maxItems).join(", ")} and ${all.length - maxItems} more`;
 
 /** Longer lines are truncated, so that a JSON document on one line does not fill the screen. */
 const lineLimit = 400;
@@ -60,5 +60,5 @@ export function lastLines(text: string, n: number): string[] {
 export const withoutQuotedOutput = (message: string): string => message.replace(/; last lines:\n[^]*/, "");
 
 /** Converts one of this program's path patterns to a regular expression. `*` matches anything except a slash. */
-export const globExpression = (glob: string): RegExp =>
+export const globToRegExp = (glob: string): RegExp =>
   new RegExp(`^${glob.replace(/[.+()|^$?{}[\]\\]/g, "\\$&").replaceAll("*", "[^/]*")}$`);

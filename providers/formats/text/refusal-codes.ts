@@ -1,5 +1,5 @@
 /** Defines a code for each reason to refuse, and the place in the manual that explains it. */
-import type { ManualPlace } from "./own-command.ts";
+import type { ManualLocation } from "./own-command.ts";
 
 /** The codes, grouped by their section in `docs/refusals.md`. */
 const codesBySection = {
@@ -238,7 +238,7 @@ const refusedState = { page: "docs/state.md", section: "The state is refused" } 
 const anyRefusal = { page: "docs/refusals.md" } as const;
 
 /** Codes about the run itself, its configuration and the commands. */
-const placesOfOtherCodes = {
+const otherCodeLocations = {
   settings: { page: "docs/configure.md" },
   usage: { page: "README.md" },
   "change-refused": anyRefusal,
@@ -257,16 +257,16 @@ const placesOfOtherCodes = {
   "restore-unsafe": { page: "docs/restore.md", section: "A master's files" },
   "fault-injection": { page: "CONTRIBUTING.md", section: "Faults on purpose" },
   release: { page: "CONTRIBUTING.md" },
-} as const satisfies Record<string, ManualPlace>;
+} as const satisfies Record<string, ManualLocation>;
 
 export type RefusalCode =
-  (typeof codesBySection)[keyof typeof codesBySection][number] | keyof typeof placesOfOtherCodes;
+  (typeof codesBySection)[keyof typeof codesBySection][number] | keyof typeof otherCodeLocations;
 
-export const manualPlaceByCode = {
+export const manualLocationByCode = {
   ...Object.fromEntries(
     Object.entries(codesBySection).flatMap(([section, codes]) =>
       codes.map((code) => [code, { ...anyRefusal, section }]),
     ),
   ),
-  ...placesOfOtherCodes,
-} as Readonly<Record<RefusalCode, ManualPlace>>;
+  ...otherCodeLocations,
+} as Readonly<Record<RefusalCode, ManualLocation>>;

@@ -1,7 +1,7 @@
 import { manualLine } from "./own-command.ts";
-import { type RefusalCode, manualPlaceByCode } from "./refusal-codes.ts";
+import { type RefusalCode, manualLocationByCode } from "./refusal-codes.ts";
 
-export interface RefusalFacts {
+export interface RefusalOptions {
   /** The host, member, pool or line that distinguishes this refusal from others with the same code. */
   readonly about?: string;
   /** The risks that the user can add to `openshift-masters:acknowledge` to override the refusal. */
@@ -19,7 +19,7 @@ export class Refusal extends Error {
   readonly about: string;
   readonly risks: readonly string[];
 
-  constructor(code: RefusalCode, text: string, { about = "", risks = [], cause }: RefusalFacts = {}) {
+  constructor(code: RefusalCode, text: string, { about = "", risks = [], cause }: RefusalOptions = {}) {
     super(text, cause === undefined ? undefined : { cause });
     this.code = code;
     this.about = about;
@@ -27,9 +27,9 @@ export class Refusal extends Error {
   }
 
   /** Combines several refusals into one that has all of their messages and risks. */
-  static ofAll(code: RefusalCode, reasons: readonly Refusal[], beginning = ""): Refusal {
+  static ofAll(code: RefusalCode, reasons: readonly Refusal[], prefix = ""): Refusal {
     const risks = reasons.flatMap((reason) => reason.risks);
-    return new Refusal(code, beginning + refusalTexts(reasons).join("; "), { risks });
+    return new Refusal(code, prefix + refusalTexts(reasons).join("; "), { risks });
   }
 
   /** Returns a copy with a location, such as a host or a file, prefixed to both the message and `about`. */
@@ -46,13 +46,13 @@ export class Refusal extends Error {
 
 /** Thrown when a plan lacks facts because a host could not be queried. Preflight reports that host separately. */
 export class FactsUnavailable extends Refusal {
-  constructor(text: string, facts?: RefusalFacts) {
+  constructor(text: string, facts?: RefusalOptions) {
     super("unanswered", text, facts);
   }
 }
 
 /** Returns the link to the manual that is printed as the last line of a refusal. */
-export const manualLineOf = ({ code }: Refusal): string => manualLine(manualPlaceByCode[code]);
+export const manualLineOf = ({ code }: Refusal): string => manualLine(manualLocationByCode[code]);
 
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 

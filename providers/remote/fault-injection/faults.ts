@@ -9,25 +9,25 @@ const phases = ["before", "in", "after"] as const;
 /** `before` the step starts, `in` its first command that changes something, or `after` the step was verified. */
 export type FaultPhase = (typeof phases)[number];
 
-const always = { phases, why: "" };
-const sent = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
+const anyPhase = { phases, why: "" };
+const needsCommand = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
 
 /** For each kind of fault: the phases in which it can occur, and why it cannot occur in the other phases. */
 const faultRules = {
   /** The pulumi process is killed with SIGKILL. Its provider keeps running. */
-  "kill-engine": always,
+  "kill-engine": anyPhase,
   /** The provider, which runs the steps, is killed with SIGKILL. The pulumi process keeps running. */
-  "kill-provider": always,
+  "kill-provider": anyPhase,
   /** The TCP connection to the step's host is destroyed. */
-  "drop-link": always,
+  "drop-link": anyPhase,
   /** The host runs the command, but its response never arrives. */
-  "lose-answer": sent("no command was sent whose answer could get lost"),
+  "lose-answer": needsCommand("no command was sent whose answer could get lost"),
   /** In the phase `in`, the command exits with 1 before it does anything. In other phases, the step throws. */
-  fail: always,
+  fail: anyPhase,
   /** The command does nothing on the host, and hangs until its deadline. */
-  hang: sent("no command was sent that could hang"),
+  hang: needsCommand("no command was sent that could hang"),
   /** Every further write of this step to a file on its host fails. */
-  "disk-full": sent("nothing is written"),
+  "disk-full": needsCommand("nothing is written"),
 } as const satisfies Readonly<Record<string, { readonly phases: readonly FaultPhase[]; readonly why: string }>>;
 
 export type FaultKind = keyof typeof faultRules;
@@ -51,17 +51,17 @@ export interface FaultPoint {
 }
 
 /** @throws Refusal if an entry is malformed, or its kind cannot occur in its phase */
-export const faultsFrom = (text: string): Fault[] =>
+export const parseFaults = (text: string): Fault[] =>
   text
     .split(",")
     .filter((word) => word !== "")
-    .map(faultFrom);
+    .map(parseFault);
 
-function faultFrom(text: string): Fault {
-  const [resource = "", step = "", phaseWord, kindWord, ...more] = text.split(":");
+function parseFault(text: string): Fault {
+  const [resource = "", step = "", phaseWord, kindWord, ...extra] = text.split(":");
   const phase = phases.find((word) => word === phaseWord);
   const kind = faultKinds.find((word) => word === kindWord);
-  if (phase === undefined || kind === undefined || resource === "" || step === "" || more.length > 0)
+  if (phase === undefined || kind === undefined || resource === "" || step === "" || extra.length > 0)
     throw new Refusal(
       "fault-injection",
       `OPENSHIFT_MASTERS_FAULT: "${text}" is not <resource>:<step>:<${phases.join("|")}>:<${faultKinds.join("|")}>`,
@@ -75,7 +75,7 @@ function faultFrom(text: string): Fault {
 }
 
 /** Finds the fault that is configured for this step and phase. The resource `*` matches every resource. */
-export const faultAt = <F extends Fault>(faults: readonly F[], at: FaultPoint, phase: FaultPhase): F | undefined =>
+export const findFault = <F extends Fault>(faults: readonly F[], at: FaultPoint, phase: FaultPhase): F | undefined =>
   faults.find(
     (fault) =>
       fault.phase === phase &&
@@ -84,7 +84,7 @@ export const faultAt = <F extends Fault>(faults: readonly F[], at: FaultPoint, p
   );
 
 /** An injected hang is stopped after this many seconds, even if the command's own deadline is longer. */
-const longestHang = 3;
+const maxHangSeconds = 3;
 
 /** A script and its timeout in seconds. */
 export interface TimedScript {
@@ -100,7 +100,7 @@ export function faultyCommand(kind: (typeof commandFaults)[number], { script, de
     case "fail":
       return { script: "echo 'fault: the command ends before it does anything' >&2; exit 1", deadline };
     case "hang":
-      return { script: "exec sleep 86400", deadline: Math.min(deadline, longestHang) };
+      return { script: "exec sleep 86400", deadline: Math.min(deadline, maxHangSeconds) };
     case "disk-full":
       // With SIGXFSZ ignored, a write fails as it does on a full disk, although with EFBIG instead of ENOSPC.
       return { script: `trap '' XFSZ; ulimit -f 0\n${script}`, deadline };

@@ -6,9 +6,9 @@ import {
   type FaultKind,
   type FaultPhase,
   type FaultPoint,
-  faultAt,
+  findFault,
   faultKinds,
-  faultsFrom,
+  parseFaults,
   commandFaults,
   faultyCommand,
 } from "./faults.ts";
@@ -20,49 +20,49 @@ interface HostFaultPoint extends FaultPoint {
   readonly host: string;
 }
 
-interface StepUnderWay {
+interface RunningStepFaults {
   readonly point: HostFaultPoint;
   /** True after a `disk-full` fault, which also affects all later commands of the step. */
   full: boolean;
 }
-const stepUnderWay = new AsyncLocalStorage<StepUnderWay>();
+const currentStep = new AsyncLocalStorage<RunningStepFaults>();
 
-const faultsOnceSent = [
+const faultsAfterSend = [
   "kill-engine",
   "kill-provider",
   "drop-link",
   "lose-answer",
 ] as const satisfies readonly FaultKind[];
 /** The faults that need no SSH connection, and so also apply to local commands. */
-export const faultsWithoutLink = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
+export const localFaultKinds = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
 
 /** Loads the faults. Outside a lab the variable is ignored. @throws Refusal if a fault is invalid */
-export function armFaults(isLab: boolean): void {
-  faults = isLab ? faultsFrom(process.env["OPENSHIFT_MASTERS_FAULT"] ?? "") : [];
+export function loadFaults(isLab: boolean): void {
+  faults = isLab ? parseFaults(process.env["OPENSHIFT_MASTERS_FAULT"] ?? "") : [];
 }
 
 /** Runs a step and injects its faults. `disconnect` must break the connection to the step's host. */
 export async function runWithFaults<T>(
   point: HostFaultPoint,
   work: () => Promise<T>,
-  cut: () => Promise<void>,
+  disconnect: () => Promise<void>,
 ): Promise<T> {
-  await strikeOutside(point, "before", cut);
-  const done = await stepUnderWay.run({ point, full: false }, work);
-  await strikeOutside(point, "after", cut);
-  return done;
+  await injectAt(point, "before", disconnect);
+  const result = await currentStep.run({ point, full: false }, work);
+  await injectAt(point, "after", disconnect);
+  return result;
 }
 
-async function strikeOutside(point: FaultPoint, phase: "before" | "after", cut: () => Promise<void>): Promise<void> {
-  const kind = strike(point, phase, faultKinds);
-  if (kind === "drop-link") await cut();
+async function injectAt(point: FaultPoint, phase: "before" | "after", disconnect: () => Promise<void>): Promise<void> {
+  const kind = triggerFault(point, phase, faultKinds);
+  if (kind === "drop-link") await disconnect();
   if (kind === "fail") throw new Error(`fault: the step failed on purpose, ${phase} it was done`);
 }
 
 /** Returns the running step if `host` is that step's host. */
-function stepOf(host: string): StepUnderWay | undefined {
-  const under = stepUnderWay.getStore();
-  return under?.point.host === host ? under : undefined;
+function currentStepOn(host: string): RunningStepFaults | undefined {
+  const running = currentStep.getStore();
+  return running?.point.host === host ? running : undefined;
 }
 
 /** Returns the script and options to send. They are unchanged unless a fault is injected into this command. */
@@ -71,26 +71,26 @@ export function withCommandFault<O extends { deadline: number }>(
   script: string,
   options: O,
 ): [string, O] {
-  const under = stepOf(host);
-  if (under === undefined) return [script, options];
-  const kind = under.full ? "disk-full" : strike(under.point, "in", commandFaults);
+  const running = currentStepOn(host);
+  if (running === undefined) return [script, options];
+  const kind = running.full ? "disk-full" : triggerFault(running.point, "in", commandFaults);
   if (kind === undefined) return [script, options];
-  under.full = kind === "disk-full";
+  running.full = kind === "disk-full";
   const sent = faultyCommand(kind, { script, deadline: options.deadline });
   return [sent.script, { ...options, deadline: sent.deadline }];
 }
 
 /** Call this after sending a command that changes the host. The caller must simulate the returned fault. */
-export function commandSent(host: string, kinds: readonly FaultKind[] = faultsOnceSent): FaultKind | undefined {
-  const under = stepOf(host);
-  return under && strike(under.point, "in", kinds);
+export function faultAfterSend(host: string, kinds: readonly FaultKind[] = faultsAfterSend): FaultKind | undefined {
+  const running = currentStepOn(host);
+  return running && triggerFault(running.point, "in", kinds);
 }
 
-function strike<K extends FaultKind>(point: FaultPoint, phase: FaultPhase, kinds: readonly K[]): K | undefined {
-  const among = faults.filter((armed): armed is Fault & { kind: K } => kinds.some((kind) => kind === armed.kind));
-  const fault = faultAt(among, point, phase);
+function triggerFault<K extends FaultKind>(point: FaultPoint, phase: FaultPhase, kinds: readonly K[]): K | undefined {
+  const matching = faults.filter((each): each is Fault & { kind: K } => kinds.some((kind) => kind === each.kind));
+  const fault = findFault(matching, point, phase);
   if (fault === undefined) return undefined;
-  faults = faults.filter((armed) => armed !== fault);
+  faults = faults.filter((each) => each !== fault);
   console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
   if (fault.kind === "kill-engine") {
     // Give pulumi time to print the line above, because tests wait for it.
@@ -105,7 +105,7 @@ function blockFor(milliseconds: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
 }
 
-function threadsOf(pid: number): number {
+function countThreads(pid: number): number {
   try {
     return readdirSync(`/proc/${pid}/task`).length;
   } catch {
@@ -121,7 +121,7 @@ function killEngine(): void {
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
       // Its port stays open until its last thread exits. Without this wait, the next step could still start.
-      for (let pauses = 0; pauses < 500 && threadsOf(pid) > 1; pauses += 1) blockFor(10);
+      for (let pauses = 0; pauses < 500 && countThreads(pid) > 1; pauses += 1) blockFor(10);
       return;
     }
     pid = Number(parent);

@@ -46,7 +46,7 @@ export class RemoteError extends Error {
   constructor(f: RemoteFailure) {
     const clean = (text: string) => redact(text, f.secrets ?? []);
     const shown = lastLines(clean(f.output ?? ""), 8).map((line) => escapeControls(line));
-    super(sentence(f, clean, shown), f.cause === undefined ? {} : { cause: f.cause });
+    super(formatMessage(f, clean, shown), f.cause === undefined ? {} : { cause: f.cause });
     this.host = f.host;
     this.what = clean(f.what);
     this.outcome = f.outcome;
@@ -63,21 +63,21 @@ export function unknownOutcomes(error: unknown): readonly RemoteError[] {
   return error instanceof RemoteError && error.outcome === "unknown" ? [error] : [];
 }
 
-const outcomeInWords: Record<FailureOutcome, string> = {
+const outcomeMessages: Record<FailureOutcome, string> = {
   "not-done": "nothing was done",
   failed: "",
   unknown: "how much of it was done is unknown",
 };
 
-function sentence(f: RemoteFailure, clean: (text: string) => string, shown: readonly string[]): string {
-  const elapsed = f.took === undefined ? "" : ` after ${readableSeconds(f.took)}`;
-  const parts = [`${f.seen}${elapsed}`, outcomeInWords[f.outcome], f.remedy ?? ""].filter((part) => part !== "");
+function formatMessage(f: RemoteFailure, clean: (text: string) => string, shown: readonly string[]): string {
+  const elapsed = f.took === undefined ? "" : ` after ${formatSeconds(f.took)}`;
+  const parts = [`${f.seen}${elapsed}`, outcomeMessages[f.outcome], f.remedy ?? ""].filter((part) => part !== "");
   const head = escapeControls(clean(`${f.what} on ${f.host} failed: ${parts.join("; ")}`));
   return shown.length === 0 ? head : `${head}; last lines:\n${shown.map((line) => `  | ${line}`).join("\n")}`;
 }
 
 /** Formats milliseconds as seconds: `0.3 s`, `42 s`. */
-function readableSeconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return `${ms < 9950 ? (ms / 1000).toFixed(1) : (ms / 1000).toFixed(0)} s`;
 }
 

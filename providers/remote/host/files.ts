@@ -8,7 +8,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
-import { replaceScript, replaceStops } from "./replace-script.ts";
+import { replaceScript, replaceFailures } from "./replace-script.ts";
 
 const bytesOf = (text: string): Buffer => {
   const utf8 = Buffer.from(text, "utf8");
@@ -29,7 +29,7 @@ export interface RemoteFile extends FileFacts {
   readonly bytes: Buffer;
 }
 
-const absentExit = 94;
+const notFoundExit = 94;
 
 /**
  * Reads a file. Returns undefined if it does not exist or is a dangling link.
@@ -44,14 +44,14 @@ export async function readFile(
   const limit = options.limit ?? defaultOutputLimit;
   const what = `reading ${path}`;
   // The extra 16 KiB are for the resolved path and the hash, which precede the content.
-  const run = { what, deadline: 60, limit: limit + 16_384, ok: [0, absentExit] };
-  const { code, bytes: answer } = await host.ask(readScript(path, limit), run);
-  if (code === absentExit) return undefined;
-  const endOfPath = answer.indexOf(0);
-  const endOfHash = answer.indexOf(0, endOfPath + 1);
-  const bytes = Buffer.from(answer.subarray(endOfHash + 1));
-  const file = fileFromBytes(answer.toString("utf8", 0, endOfPath), bytes);
-  if (endOfPath < 0 || endOfHash < 0 || answer.toString("latin1", endOfPath + 1, endOfHash) !== file.sha256)
+  const run = { what, deadline: 60, limit: limit + 16_384, ok: [0, notFoundExit] };
+  const { code, bytes: reply } = await host.ask(readScript(path, limit), run);
+  if (code === notFoundExit) return undefined;
+  const endOfPath = reply.indexOf(0);
+  const endOfHash = reply.indexOf(0, endOfPath + 1);
+  const bytes = Buffer.from(reply.subarray(endOfHash + 1));
+  const file = fileFromBytes(reply.toString("utf8", 0, endOfPath), bytes);
+  if (endOfPath < 0 || endOfHash < 0 || reply.toString("latin1", endOfPath + 1, endOfHash) !== file.sha256)
     throw new RemoteError({
       host: host.name,
       what,
@@ -67,7 +67,7 @@ function readScript(path: string, limit: number): string {
   return sh`set -eu
 if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
   case $seen in
-    *": No such file or directory" | *": Not a directory") exit ${absentExit} ;;
+    *": No such file or directory" | *": Not a directory") exit ${notFoundExit} ;;
   esac
   printf '%s\\n' "$seen" >&2; exit 1
 fi
@@ -143,14 +143,14 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     remove: options.remove ?? [],
     keepsTime: options.keepsTime === true,
   });
-  const expectedCodes = [0, ...Object.values(replaceStops).map((a) => a.exit)];
+  const expectedCodes = [0, ...Object.values(replaceFailures).map((a) => a.exit)];
   const { code, stderr, took } = await host.run(script, {
     what,
     deadline: options.deadline,
     stdin: options.content,
     ok: expectedCodes,
   });
-  const failed = Object.values(replaceStops).find((a) => a.exit === code);
+  const failed = Object.values(replaceFailures).find((a) => a.exit === code);
   if (!failed) return;
   const { seen, remedy } = failed;
   throw new RemoteError({
@@ -162,7 +162,7 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     command: script,
     exit: code,
     // A validator may quote the line that it rejects, and that line could contain a secret.
-    output: failed === replaceStops.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
+    output: failed === replaceFailures.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
     took,
   });
 }

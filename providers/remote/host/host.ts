@@ -96,11 +96,11 @@ export async function queryHost<T>(
   host: ScriptRunner,
   script: string,
   options: Pick<CommandOptions, "what" | "deadline" | "limit" | "stdin">,
-  read: (stdout: string) => T,
+  parse: (stdout: string) => T,
 ): Promise<T | Unreachable> {
   try {
     const { stdout } = await host.ask(script, { ...options, ok: "any" });
-    return read(stdout);
+    return parse(stdout);
   } catch (error) {
     return { unreachable: messageOf(error) };
   }
@@ -111,8 +111,8 @@ export async function queryOrUnknown<T extends object>(
   host: ScriptRunner,
   script: string,
   options: Pick<CommandOptions, "what" | "deadline" | "limit">,
-  read: (stdout: string) => T | Unknown,
+  parse: (stdout: string) => T | Unknown,
 ): Promise<T | Unknown> {
-  const facts = await queryHost(host, script, options, read);
+  const facts = await queryHost(host, script, options, parse);
   return "unreachable" in facts ? { unknown: facts.unreachable } : facts;
 }

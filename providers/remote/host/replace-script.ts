@@ -3,7 +3,7 @@ import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** The failures that can occur before the rename. In each case, the original file is unchanged. */
-export const replaceStops = {
+export const replaceFailures = {
   changed: {
     exit: 81,
     seen: "the file changed since it was read",
@@ -55,19 +55,19 @@ new=${temporary}`,
     cleanupOnExit('rm -f -- "$new"'),
     sh`hash() { sum=$(sha256sum < "$1") && printf %s "\${sum%% *}"; }
 as_read() { [ "$(readlink -f -- ${path})" = ${path} ] && [ "$(hash ${path})" = ${options.expected} ]; }
-as_read || exit ${replaceStops.changed.exit}
-cat > ${temporary} || exit ${replaceStops.arrival.exit}`,
-    likeTheOld(path, temporary),
-    options.keepsTime === true ? sh`touch -r ${path} -- ${temporary} || exit ${replaceStops.attributes.exit}` : "",
-    sh`[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceStops.arrival.exit}`,
+as_read || exit ${replaceFailures.changed.exit}
+cat > ${temporary} || exit ${replaceFailures.arrival.exit}`,
+    copyAttributes(path, temporary),
+    options.keepsTime === true ? sh`touch -r ${path} -- ${temporary} || exit ${replaceFailures.attributes.exit}` : "",
+    sh`[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceFailures.arrival.exit}`,
     options.validation === undefined
       ? ""
-      : sh`/bin/sh -c ${options.validation} </dev/null >&2 || exit ${replaceStops.validation.exit}`,
-    keepTheOld(path, keepAs),
+      : sh`/bin/sh -c ${options.validation} </dev/null >&2 || exit ${replaceFailures.validation.exit}`,
+    backUpOldFile(path, keepAs),
     flushShell,
     sh`flush ${temporary} ${keepAs} ${parentFolder(keepAs)}
-[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceStops.arrival.exit}
-as_read || exit ${replaceStops.changed.exit}
+[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceFailures.arrival.exit}
+as_read || exit ${replaceFailures.changed.exit}
 mv -fT -- ${temporary} ${path} || exit 1
 flush ${parentFolder(path)} || :`,
     options.remove.length === 0 ? "" : removeScript(path, options),
@@ -78,8 +78,8 @@ flush ${parentFolder(path)} || :`,
  * `--preserve=all` copies extended attributes and the SELinux label but ignores failures, so the label is verified. The
  * modification time is updated, because tools that watch for changes would otherwise miss the new file.
  */
-function likeTheOld(path: string, temporary: string): string {
-  const { exit } = replaceStops.attributes;
+function copyAttributes(path: string, temporary: string): string {
+  const { exit } = replaceFailures.attributes;
   return sh`cp --attributes-only --preserve=all -- ${path} ${temporary} || cp --attributes-only -p -- ${path} ${temporary} || exit ${exit}
 [ "$(stat -c %u:%g:%a -- ${path})" = "$(stat -c %u:%g:%a -- ${temporary})" ] || exit ${exit}
 if command -v selinuxenabled >/dev/null && selinuxenabled && [ "$(stat -c %C -- ${path})" != "$(stat -c %C -- ${temporary})" ]; then
@@ -91,8 +91,8 @@ touch -- ${temporary} || exit ${exit}`;
 const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
 /** Backups are numbered, so that a second run with the same `keepAs` does not overwrite the original file's backup. */
-function keepTheOld(path: string, keepAs: string): string {
-  const { exit } = replaceStops.keeping;
+function backUpOldFile(path: string, keepAs: string): string {
+  const { exit } = replaceFailures.keeping;
   return sh`mkdir -p -- ${parentFolder(keepAs)} || exit ${exit}
 cmp -s -- ${path} ${keepAs} || cp -pT --backup=numbered -- ${path} ${keepAs} || exit ${exit}
 chmod 600 -- ${keepAs} && cmp -s -- ${path} ${keepAs} || exit ${exit}`;

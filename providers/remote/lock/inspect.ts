@@ -1,14 +1,14 @@
 /** Inspects the lock on a master, and clears it if its owner is certainly gone. */
 import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
-import type { JudgingMachine, OwnerVerdict } from "./owner.ts";
-import { clearLockScript, lookAtLockScript } from "./script.ts";
-import { type LockFacts, judgeLock, readLockFacts } from "./status.ts";
+import type { LocalMachine, OwnerVerdict } from "./owner.ts";
+import { clearLockScript, inspectLockScript } from "./script.ts";
+import { type LockFacts, checkLockClearable, parseLockFacts } from "./status.ts";
 
 /** @throws RemoteError; Error if the host's output cannot be parsed */
-export async function lookAtHostLock(host: RemoteHost): Promise<LockFacts> {
-  return readLockFacts(
-    (await host.ask(lookAtLockScript, { what: "looking at the lock", deadline: 30, limit: 1 << 20 })).stdout,
+export async function probeHostLock(host: RemoteHost): Promise<LockFacts> {
+  return parseLockFacts(
+    (await host.ask(inspectLockScript, { what: "looking at the lock", deadline: 30, limit: 1 << 20 })).stdout,
   );
 }
 
@@ -23,32 +23,32 @@ export type ClearingResult =
  * that the lock file and the processes are unchanged.
  * @throws RemoteError
  */
-export async function clearHostLock(host: RemoteHost, here: () => JudgingMachine): Promise<ClearingResult> {
-  const first = await lookAtHostLock(host);
+export async function clearHostLock(host: RemoteHost, here: () => LocalMachine): Promise<ClearingResult> {
+  const first = await probeHostLock(host);
   if (first.state === "free") return { did: "free" };
-  const verdict = judgeLock(first, here());
+  const verdict = checkLockClearable(first, here());
   if (!verdict.gone) return { did: "kept", why: verdict.why };
   await waitSeconds(1.5);
-  const again = await lookAtHostLock(host);
-  if (again.state === "free") return { did: "free" };
-  return endHolders(host, first, again, judgeLock(again, here()));
+  const second = await probeHostLock(host);
+  if (second.state === "free") return { did: "free" };
+  return killHolders(host, first, second, checkLockClearable(second, here()));
 }
 
-type HeldLook = Extract<LockFacts, { state: "held" }>;
+type HeldLockFacts = Extract<LockFacts, { state: "held" }>;
 
-async function endHolders(
+async function killHolders(
   host: RemoteHost,
-  first: HeldLook,
-  again: HeldLook,
+  first: HeldLockFacts,
+  second: HeldLockFacts,
   verdict: OwnerVerdict,
 ): Promise<ClearingResult> {
-  const holders = again.holders.filter(({ pid, start }) =>
+  const holders = second.holders.filter(({ pid, start }) =>
     first.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
-  if (first.line !== again.line || holders.length === 0)
+  if (first.line !== second.line || holders.length === 0)
     return { did: "kept", why: "another run has taken it meanwhile: look once more" };
   if (!verdict.gone) return { did: "kept", why: verdict.why };
-  const { stdout } = await host.run(clearLockScript(again.line, holders), { what: "clearing the lock", deadline: 40 });
+  const { stdout } = await host.run(clearLockScript(second.line, holders), { what: "clearing the lock", deadline: 40 });
   switch (stdout.trim()) {
     case "free":
       return { did: "free" };

@@ -36,23 +36,23 @@ export interface LockHolder {
   readonly start: string;
 }
 
-export const ownerInWords = ({ run, user, host, pid, since }: Omit<LockOwner, "origin">): string =>
+export const describeOwner = ({ run, user, host, pid, since }: Omit<LockOwner, "origin">): string =>
   `run ${run} of ${user}@${host}, process ${pid}, since ${since}`;
 
 /** Formats the line for the lock file. The script on the host appends the holder process to it. */
 export function ownerLine(owner: LockOwner): string {
   const { origin } = owner;
-  if (origin === undefined) return ownerInWords(owner);
+  if (origin === undefined) return describeOwner(owner);
   const { machine, boot, pidns, start, engine } = origin;
-  return `${ownerInWords(owner)}; machine ${machine} boot ${boot} pidns ${pidns} start ${start} engine ${engine ?? "none"}`;
+  return `${describeOwner(owner)}; machine ${machine} boot ${boot} pidns ${pidns} start ${start} engine ${engine ?? "none"}`;
 }
 
-const ownerLineForm =
+const ownerLinePattern =
   /^run (?<run>\S+) of (?<user>\S+)@(?<host>\S+), process (?<pid>\d+), since (?<since>[0-9T:.-]+Z)(?:; machine (?<machine>[0-9a-f]+) boot (?<boot>[0-9a-f]+) pidns (?<pidns>\d+) start (?<start>\d+) engine (?<engine>\S+))?(?:; holder (?<holder>\d+) start (?<begun>\d+))?\s*$/;
 
 /** Parses the lock file's line, including the shorter form of earlier versions. Returns undefined for other text. */
-export function readLockLine(line: string): { owner: LockOwner; holder: LockHolder | undefined } | undefined {
-  const fields = ownerLineForm.exec(line)?.groups;
+export function parseLockLine(line: string): { owner: LockOwner; holder: LockHolder | undefined } | undefined {
+  const fields = ownerLinePattern.exec(line)?.groups;
   if (fields === undefined) return undefined;
   const of = (key: string): string => fields[key] ?? "";
   const { machine, boot, pidns, start, engine } = fields;
@@ -66,7 +66,7 @@ export function readLockLine(line: string): { owner: LockOwner; holder: LockHold
 }
 
 /** Facts about the local machine, which are used to decide whether the lock's owner is still running. */
-export interface JudgingMachine extends MachineIds {
+export interface LocalMachine extends MachineIds {
   readonly host: string;
   /** The boot time, in milliseconds since the epoch. */
   readonly bootedAt: number;
@@ -97,47 +97,47 @@ export type OwnerVerdict =
  * The address must be this machine's, because a cloned VM has the same ids and name, and even the same boot id if it
  * was cloned while running. A client that does not respond is not necessarily gone: it could be a suspended laptop.
  */
-export function judgeOwner(
+export function checkOwnerGone(
   owner: LockOwner | undefined,
-  here: JudgingMachine,
+  here: LocalMachine,
   link: HolderConnection | undefined,
 ): OwnerVerdict {
   if (owner === undefined)
-    return notProved("the line in the file is not one of this program's: see on the host who holds it");
-  if (link?.state === "CLOSE-WAIT") return provedGone(`${link.peer} has closed the connection it came by`);
+    return uncertain("the line in the file is not one of this program's: see on the host who holds it");
+  if (link?.state === "CLOSE-WAIT") return ownerGone(`${link.peer} has closed the connection it came by`);
   const { origin } = owner;
-  if (origin === undefined) return notProved("an earlier version wrote its line, which holds nothing to prove it by");
-  const elsewhere = notProved(
+  if (origin === undefined) return uncertain("an earlier version wrote its line, which holds nothing to prove it by");
+  const elsewhere = uncertain(
     `only on ${owner.host} it can be seen whether its process ${owner.pid} is still there: run this there`,
   );
   if (origin.boot !== here.boot && (origin.machine !== here.machine || owner.host !== here.host)) return elsewhere;
-  if (link === undefined) return notProved("the connection it came by is not found on the master");
+  if (link === undefined) return uncertain("the connection it came by is not found on the master");
   if (!here.addresses.includes(peerAddress(link.peer)))
-    return notProved(
+    return uncertain(
       `it came from ${link.peer}, which is no address of this machine: where there is a bastion or NAT between, nothing can be proved from here`,
     );
-  return origin.boot === here.boot ? ofThisBoot(owner, origin, here) : ofAnEarlierBoot(owner, here);
+  return origin.boot === here.boot ? checkSameBoot(owner, origin, here) : checkEarlierBoot(owner, here);
 }
 
-const provedGone = (proof: string): OwnerVerdict => ({ gone: true, proof });
-const notProved = (why: string): OwnerVerdict => ({ gone: false, why });
+const ownerGone = (proof: string): OwnerVerdict => ({ gone: true, proof });
+const uncertain = (why: string): OwnerVerdict => ({ gone: false, why });
 
-function ofThisBoot({ pid }: LockOwner, origin: OwnerProcess, here: JudgingMachine): OwnerVerdict {
+function checkSameBoot({ pid }: LockOwner, origin: OwnerProcess, here: LocalMachine): OwnerVerdict {
   if (origin.pidns !== here.pidns)
-    return notProved("it runs on this machine in another PID namespace (a container): run this in there");
+    return uncertain("it runs on this machine in another PID namespace (a container): run this in there");
   const start = here.startOf(pid);
-  if (start === undefined) return provedGone(`process ${pid} is no longer on this machine`);
+  if (start === undefined) return ownerGone(`process ${pid} is no longer on this machine`);
   if (start === "")
-    return notProved(`a process ${pid} is here, and this user may not see which one: run this as its user, or as root`);
-  if (start !== origin.start) return provedGone(`process ${pid} on this machine is another one, begun at another time`);
-  return notProved(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
+    return uncertain(`a process ${pid} is here, and this user may not see which one: run this as its user, or as root`);
+  if (start !== origin.start) return ownerGone(`process ${pid} on this machine is another one, begun at another time`);
+  return uncertain(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
 }
 
-function ofAnEarlierBoot(owner: LockOwner, here: JudgingMachine): OwnerVerdict {
+function checkEarlierBoot(owner: LockOwner, here: LocalMachine): OwnerVerdict {
   const at = new Date(here.bootedAt).toISOString();
   if (here.bootedAt > Date.parse(owner.since))
-    return provedGone(`it came from this machine, which was started since, at ${at}`);
-  return notProved(`this machine was started before it, at ${at}: it was another machine of the same ids`);
+    return ownerGone(`it came from this machine, which was started since, at ${at}`);
+  return uncertain(`this machine was started before it, at ${at}: it was another machine of the same ids`);
 }
 
 /** Extracts the address from `10.0.0.1:5`, `[::1]:5` or `[::ffff:10.0.0.1]:5`. */

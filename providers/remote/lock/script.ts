@@ -6,7 +6,7 @@ import { runCacheShell } from "./run-cache.ts";
 export const lockPath = "/run/lock/openshift-masters.lock";
 
 /** Seconds without a heartbeat after which a host frees the lock, for example when the owner's machine is off. */
-export const freedAfter = 60;
+export const lockTimeoutSeconds = 60;
 
 /** `begun <pid>` prints the start time (field 22 of stat). It skips the process name, which can contain spaces. */
 const startFunction = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
@@ -21,7 +21,7 @@ line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
  * stdin closes or no `.` arrives for `seconds`. Child processes do not inherit the lock, so it is freed when this shell
  * exits. Only root may open the file, because any user who can open it can lock it.
  */
-export const takeLockScript = (owner: string, seconds = freedAfter): string => `umask 077; ${startFunction}
+export const takeLockScript = (owner: string, seconds = lockTimeoutSeconds): string => `umask 077; ${startFunction}
 ${runCacheShell}
 ${sh`last=; [ -e ${lockPath} ] || last=0
 exec 9>>${lockPath} || exit 1
@@ -32,8 +32,8 @@ if flock -n 9; then free=0; [ -s ${lockPath} ] || free=$(($(date +%s) - \${last:
   drop_cache 2>/dev/null 9>&-; : >${lockPath}
 else echo "held $(head -c 1000 ${lockPath} | tr '\n' ' ')"; fi`}`;
 
-/** Prints the lock file, the processes that have it open, their ancestors and sshd's sockets, for `readLockFacts`. */
-export const lookAtLockScript = `${startFunction}
+/** Prints the lock file, the processes that have it open, their ancestors and sshd's sockets, for `parseLockFacts`. */
+export const inspectLockScript = `${startFunction}
 ${lockFunctions}
 if is_free; then echo 'state free'; exit 0; fi
 printf 'state held\\nline %s\\n' "$(line)"

@@ -2,13 +2,13 @@
 import { escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
-  type JudgingMachine,
+  type LocalMachine,
   type LockHolder,
   type LockOwner,
   type OwnerVerdict,
-  judgeOwner,
-  ownerInWords,
-  readLockLine,
+  checkOwnerGone,
+  describeOwner,
+  parseLockLine,
 } from "./owner.ts";
 
 export type LockFacts =
@@ -26,39 +26,39 @@ export type LockFacts =
 const linesWithKey = (stdout: string, key: string): string[] =>
   stdout.split("\n").flatMap((line) => (line.startsWith(`${key} `) ? [line.slice(key.length + 1)] : []));
 
-/** Parses the output of `lookAtLockScript`. @throws Error if the output is not in that format */
-export function readLockFacts(stdout: string): LockFacts {
+/** Parses the output of `inspectLockScript`. @throws Error if the output is not in that format */
+export function parseLockFacts(stdout: string): LockFacts {
   const [state] = linesWithKey(stdout, "state");
   if (state === "free") return { state };
   const [line] = linesWithKey(stdout, "line");
   if (state !== "held" || line === undefined)
     throw new Error(`the answer is none: ${escapeControls(stdout.slice(0, 200))}`);
-  const read = readLockLine(line);
-  const holders = holdersOf(stdout, read?.holder);
-  return { state, line, owner: read?.owner, holders, link: linkOf(stdout, holders) };
+  const parsed = parseLockLine(line);
+  const holders = parseHolders(stdout, parsed?.holder);
+  return { state, line, owner: parsed?.owner, holders, link: parseConnection(stdout, holders) };
 }
 
 /**
  * A process that has the file open may only be trying to take the lock. Kernels from 4.1 on report the actual holder.
  * On RHEL 7 it is read from the lock file, unless an earlier version of this program wrote that file.
  */
-function holdersOf(stdout: string, named: LockHolder | undefined): (LockHolder & { name: string })[] {
+function parseHolders(stdout: string, recorded: LockHolder | undefined): (LockHolder & { name: string })[] {
   const open = linesWithKey(stdout, "open").flatMap((words) => {
     const [, pid = "", start = "", has, name = ""] = /^(\d+) (\d+) (yes|no) ?(.*)$/.exec(words) ?? [];
     return pid === "" ? [] : [{ pid: Number(pid), start, has: has === "yes", name }];
   });
   const certain = open.filter(({ has }) => has);
   const known = certain.length > 0 ? certain : open;
-  const itself = known.filter(({ pid, start }) => pid === named?.pid && start === named.start);
-  return (named === undefined ? known : itself).map(({ pid, start, name }) => ({ pid, start, name }));
+  const matching = known.filter(({ pid, start }) => pid === recorded?.pid && start === recorded.start);
+  return (recorded === undefined ? known : matching).map(({ pid, start, name }) => ({ pid, start, name }));
 }
 
 /**
  * Finds the connection of an sshd that is an ancestor of a holder. `ss` prints it as `ESTAB 0 0 10.0.0.1:22
  * 10.0.0.9:4711 users:(("sshd",pid=7,fd=4)) timer:(…)`, or with `("sshd",7,4)` in older versions.
  */
-function linkOf(stdout: string, holders: readonly LockHolder[]): HolderConnection | undefined {
-  const kin = new Set(
+function parseConnection(stdout: string, holders: readonly LockHolder[]): HolderConnection | undefined {
+  const ancestors = new Set(
     linesWithKey(stdout, "kin").flatMap((words) => {
       const [of, up] = words.split(" ").map(Number);
       return up !== undefined && holders.some(({ pid }) => pid === of) ? [up] : [];
@@ -67,38 +67,38 @@ function linkOf(stdout: string, holders: readonly LockHolder[]): HolderConnectio
   for (const socket of linesWithKey(stdout, "sock")) {
     const [state = "", , , , peer = ""] = socket.trim().split(/\s+/);
     const pids = [...socket.matchAll(/\("sshd[^"]*",(?:pid=)?(\d+),/g)].map(([, pid]) => Number(pid));
-    if (state === "LISTEN" || !pids.some((pid) => kin.has(pid))) continue;
+    if (state === "LISTEN" || !pids.some((pid) => ancestors.has(pid))) continue;
     return { peer, state, timer: /timer:\(([^)]*)\)/.exec(socket)?.[1] ?? "" };
   }
   return undefined;
 }
 
 /** Formats the lock's state for the user: who holds it, over which connection, and whether it can be cleared. */
-export function showLock(look: LockFacts, here: JudgingMachine): string[] {
-  if (look.state === "free") return ["free"];
-  const { owner, holders, link, line } = look;
-  const verdict = judgeLock(look, here);
+export function formatLock(facts: LockFacts, here: LocalMachine): string[] {
+  if (facts.state === "free") return ["free"];
+  const { owner, holders, link, line } = facts;
+  const verdict = checkLockClearable(facts, here);
   const who =
-    owner === undefined ? `somebody unknown; the file says: ${line.trim() || "nothing"}` : ownerInWords(owner);
-  const there = holders.map(({ pid, name }) => `${pid} (${name})`).join(", ");
+    owner === undefined ? `somebody unknown; the file says: ${line.trim() || "nothing"}` : describeOwner(owner);
+  const processes = holders.map(({ pid, name }) => `${pid} (${name})`).join(", ");
   return [
     `held by ${who}`,
-    `  on the master by process ${there || "none that can be named"}${link === undefined ? "" : `, through SSH from ${link.peer} (${linkInWords(link)})`}`,
+    `  on the master by process ${processes || "none that can be named"}${link === undefined ? "" : `, through SSH from ${link.peer} (${describeLink(link)})`}`,
     verdict.gone ? `  its owner is gone: ${verdict.proof}` : `  not to be cleared: ${verdict.why}`,
   ].map((text) => escapeControls(text));
 }
 
 /** Reports the owner as gone only if the process that holds the lock on its behalf is also identified. */
-export function judgeLock(look: Extract<LockFacts, { state: "held" }>, here: JudgingMachine): OwnerVerdict {
-  const verdict = judgeOwner(look.owner, here, look.link);
-  if (!verdict.gone || look.holders.length > 0) return verdict;
+export function checkLockClearable(facts: Extract<LockFacts, { state: "held" }>, here: LocalMachine): OwnerVerdict {
+  const verdict = checkOwnerGone(facts.owner, here, facts.link);
+  if (!verdict.gone || facts.holders.length > 0) return verdict;
   return {
     gone: false,
     why: "no process that has the lock is the one that the line in the file names: look once more",
   };
 }
 
-function linkInWords({ state, timer }: HolderConnection): string {
+function describeLink({ state, timer }: HolderConnection): string {
   const [kind, time = "", probes = "0"] = timer.split(",");
   if (state !== "ESTAB") return state;
   if (kind === "on") return `does not acknowledge what is sent: ${probes} times so far, next in ${time}`;

@@ -8,10 +8,10 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { HeldCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
-import { portAnswers } from "../machine/engine.ts";
-import { judgingMachine, thisLockOwner } from "../machine/process.ts";
-import { type LockOwner, ownerInWords, ownerLine, readLockLine } from "./owner.ts";
-import { freedAfter, lockPath, takeLockScript } from "./script.ts";
+import { isPortOpen } from "../machine/engine.ts";
+import { localMachine, thisLockOwner } from "../machine/process.ts";
+import { type LockOwner, describeOwner, ownerLine, parseLockLine } from "./owner.ts";
+import { lockTimeoutSeconds, lockPath, takeLockScript } from "./script.ts";
 
 /** All values are in seconds. */
 export interface LockTimes {
@@ -24,7 +24,7 @@ export interface LockTimes {
   /** How long to wait for the local provider of a killed run to finish its step or lose the lock. */
   readonly orphan: number;
 }
-const usualTimes: LockTimes = { freed: freedAfter, beat: 10, ending: 3, orphan: freedAfter + 15 };
+const defaults: LockTimes = { freed: lockTimeoutSeconds, beat: 10, ending: 3, orphan: lockTimeoutSeconds + 15 };
 
 interface HostLock {
   readonly host: string;
@@ -39,7 +39,7 @@ interface HostLock {
  * Takes the lock on all hosts or on none. Hosts are locked in address order, so that two runs cannot deadlock.
  * @throws Refusal that shows who holds the lock, from which machine and since when
  */
-export async function lockAll(hosts: readonly RemoteHost[], run: string, times: LockTimes = usualTimes): Promise<Lock> {
+export async function lockAll(hosts: readonly RemoteHost[], run: string, times: LockTimes = defaults): Promise<Lock> {
   const owner = thisLockOwner(run);
   const lock = new Lock(times);
   const key = ({ address, name }: RemoteHost) => `${address} ${name}`;
@@ -56,31 +56,31 @@ export async function lockAll(hosts: readonly RemoteHost[], run: string, times: 
 /** The lock on all remaining masters. */
 export class Lock {
   readonly #times: LockTimes;
-  readonly #parts: HostLock[] = [];
-  readonly #beats: NodeJS.Timeout;
+  readonly #locks: HostLock[] = [];
+  readonly #heartbeat: NodeJS.Timeout;
   #lost: Error | undefined;
   /** When this process was last seen running. A long gap means that the machine was suspended. */
-  #awake = currentMoment();
+  #lastAwake = currentMoment();
   /** True if this process was paused so long that a host may have freed the lock, until the lock is verified. */
-  #suspect = false;
+  #mayBeLost = false;
 
   constructor(times: LockTimes) {
     this.#times = times;
     let ticks = 0;
-    this.#beats = setInterval(() => {
-      this.#notice();
-      if ((ticks += 1) % 10 === 0) for (const hostLock of this.#parts) void renewProof(hostLock);
+    this.#heartbeat = setInterval(() => {
+      this.#detectPause();
+      if ((ticks += 1) % 10 === 0) for (const hostLock of this.#locks) void heartbeat(hostLock);
     }, times.beat * 100).unref();
   }
 
   /** For how many seconds the lock had been free on all hosts before we took it. */
   get freeFor(): number {
-    return Math.min(...this.#parts.map(({ freeFor }) => freeFor));
+    return Math.min(...this.#locks.map(({ freeFor }) => freeFor));
   }
 
   add(hostLock: HostLock): void {
-    this.#parts.push(hostLock);
-    void hostLock.held.lost.then((error) => this.#lose(error));
+    this.#locks.push(hostLock);
+    void hostLock.held.lost.then((error) => this.#markLost(error));
   }
 
   /**
@@ -88,12 +88,12 @@ export class Lock {
    * @param maxAge the age in seconds up to which an earlier confirmation is accepted
    * @throws Error if a host does not confirm the lock, after which nothing may be changed
    */
-  async prove(within = 2): Promise<void> {
-    const enough = this.#suspect ? 0 : within;
-    await Promise.race([Promise.all(this.#parts.map((hostLock) => this.#proved(hostLock, enough))), this.#anyLost()]);
+  async prove(maxAge = 2): Promise<void> {
+    const limit = this.#mayBeLost ? 0 : maxAge;
+    await Promise.race([Promise.all(this.#locks.map((hostLock) => this.#confirm(hostLock, limit))), this.#anyLost()]);
     if (this.#lost !== undefined)
       throw new Error(`the lock on the masters was lost, nothing more is done: ${this.#lost.message}`);
-    this.#suspect = false;
+    this.#mayBeLost = false;
   }
 
   /**
@@ -101,57 +101,57 @@ export class Lock {
    * suspended or the command waited for a free channel.
    * @returns undefined if the command may be sent now; otherwise a promise that rejects if the lock was lost
    */
-  guard(decided: Moment): Promise<void> | undefined {
-    this.#notice();
-    return this.#suspect || elapsedSince(decided) > this.#pause ? this.prove() : undefined;
+  guard(issuedAt: Moment): Promise<void> | undefined {
+    this.#detectPause();
+    return this.#mayBeLost || elapsedSince(issuedAt) > this.#maxPause ? this.prove() : undefined;
   }
 
   release(): void {
-    clearInterval(this.#beats);
-    for (const { held } of this.#parts) held.release();
+    clearInterval(this.#heartbeat);
+    for (const { held } of this.#locks) held.release();
   }
 
   /** The longest pause, in milliseconds, that needs no new verification. The lock survives two such pauses. */
-  get #pause(): number {
+  get #maxPause(): number {
     return (this.#times.freed * 1000) / 3;
   }
 
-  #notice(): void {
-    if (elapsedSince(this.#awake) > this.#pause) this.#suspect = true;
-    this.#awake = currentMoment();
+  #detectPause(): void {
+    if (elapsedSince(this.#lastAwake) > this.#maxPause) this.#mayBeLost = true;
+    this.#lastAwake = currentMoment();
   }
 
-  #lose(error: Error): void {
+  #markLost(error: Error): void {
     this.#lost ??= error;
-    clearInterval(this.#beats);
+    clearInterval(this.#heartbeat);
   }
 
   /** Sends heartbeats until a reply is recent enough. A reply can be stale if the machine was suspended. */
-  async #proved(hostLock: HostLock, within: number): Promise<void> {
+  async #confirm(hostLock: HostLock, maxAge: number): Promise<void> {
     const askedAt = currentMoment();
-    const isNew = () =>
-      elapsedSince(hostLock.proved) <= Math.min(Math.max(within * 1000, elapsedSince(askedAt)), this.#pause);
-    const patience = Math.max(2 * this.#pause - elapsedSince(hostLock.proved), this.#pause / 2);
-    while (!isNew()) {
-      const left = patience - elapsedSince(askedAt);
-      if (left <= 0) {
-        this.#lose(
-          new Error(`${hostLock.host} did not answer for ${Math.round(patience / 1000)} s whether it is still held`),
+    const isRecent = () =>
+      elapsedSince(hostLock.proved) <= Math.min(Math.max(maxAge * 1000, elapsedSince(askedAt)), this.#maxPause);
+    const timeout = Math.max(2 * this.#maxPause - elapsedSince(hostLock.proved), this.#maxPause / 2);
+    while (!isRecent()) {
+      const remaining = timeout - elapsedSince(askedAt);
+      if (remaining <= 0) {
+        this.#markLost(
+          new Error(`${hostLock.host} did not answer for ${Math.round(timeout / 1000)} s whether it is still held`),
         );
         return;
       }
-      await waitAtMost(left / 1000, renewProof(hostLock));
+      await waitAtMost(remaining / 1000, heartbeat(hostLock));
     }
   }
 
   /** Resolves when the lock is lost on any host. By then, the handler in `add` has stored the reason. */
   async #anyLost(): Promise<void> {
-    await Promise.race(this.#parts.map(({ held }) => held.lost));
+    await Promise.race(this.#locks.map(({ held }) => held.lost));
   }
 }
 
 /** Sends a one-byte heartbeat. The reply confirms that the lock was ours at the time of sending. */
-async function renewProof(hostLock: HostLock): Promise<void> {
+async function heartbeat(hostLock: HostLock): Promise<void> {
   const at = currentMoment();
   await hostLock.held.ask(".");
   if (elapsedSince(at) < elapsedSince(hostLock.proved)) hostLock.proved = at;
@@ -169,31 +169,30 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
     if (locked !== undefined) return { host: host.name, held, freeFor: Number(free), proved };
     held.release();
     const line = held.line.replace(/^held ?/, "");
-    const other = readLockLine(line)?.owner;
+    const other = parseLockLine(line)?.owner;
     // If the lock file is empty, another run is taking or releasing the lock right now.
-    const patience = (await isOrphan(other)) ? times.orphan : line.trim() === "" ? 10 * times.ending : times.ending;
-    if (elapsedSince(started) > patience * 1000)
-      throw new Refusal("lock-held", lockHeldMessage(host.name, line, other));
-    await waitSeconds(Math.min(2, patience / 5));
+    const timeout = (await isOrphan(other)) ? times.orphan : line.trim() === "" ? 10 * times.ending : times.ending;
+    if (elapsedSince(started) > timeout * 1000) throw new Refusal("lock-held", lockHeldMessage(host.name, line, other));
+    await waitSeconds(Math.min(2, timeout / 5));
   }
 }
 
 /** Checks whether the owner is a local run whose process or engine has exited. Remote runs cannot be checked. */
 async function isOrphan(owner: LockOwner | undefined): Promise<boolean> {
-  const { boot, pidns, startOf } = judgingMachine();
+  const { boot, pidns, startOf } = localMachine();
   const origin = owner?.origin;
   if (owner === undefined || origin?.boot !== boot || origin.pidns !== pidns) return false;
   if (startOf(owner.pid) !== origin.start) return true;
   const port = /^127\.0\.0\.1:(\d{1,5})$/.exec(origin.engine ?? "")?.[1];
-  return port !== undefined && !(await portAnswers("127.0.0.1", Number(port)));
+  return port !== undefined && !(await isPortOpen("127.0.0.1", Number(port)));
 }
 
 function lockHeldMessage(host: string, line: string, owner: LockOwner | undefined): string {
   const who =
     owner !== undefined
-      ? ownerInWords(owner)
+      ? describeOwner(owner)
       : line.trim() === ""
         ? "a run that is just beginning or ending"
         : line.trim();
-  return `another run works on this cluster: the lock ${lockPath} on ${host} is held by ${escapeControls(who)}; wait until it has ended (a run whose machine is gone or asleep loses the lock within ${freedAfter} s; \`${ownCommand("lock", "show")}\` tells more)`;
+  return `another run works on this cluster: the lock ${lockPath} on ${host} is held by ${escapeControls(who)}; wait until it has ended (a run whose machine is gone or asleep loses the lock within ${lockTimeoutSeconds} s; \`${ownCommand("lock", "show")}\` tells more)`;
 }

@@ -17,17 +17,17 @@ export function loadBundled(entry: string, root = codeFolder): unknown {
   const load = createRequire(join(root, "package.json"));
   if (!isCheckout) return load(join(root, entry.replace(/\.ts$/, ".js")));
   const forRequire = join(root, entry.replace(/\.ts$/, ".mjs"));
-  return load(keptBundle(entry, root) ?? (existsSync(forRequire) ? forRequire : join(root, entry)));
+  return load(cachedBundle(entry, root) ?? (existsSync(forRequire) ? forRequire : join(root, entry)));
 }
 
-function keptBundle(entry: string, root: string): string | undefined {
+function cachedBundle(entry: string, root: string): string | undefined {
   try {
     const [stem, hash] = [basename(entry, ".ts"), hashOfSources(root, entry)];
     // Inside node_modules, the bundle can resolve its external packages, and is deleted when they are reinstalled.
     const path = join(root, "node_modules/.cache/openshift-masters", `${stem}.${hash}.cjs`);
     if (existsSync(path)) return path;
     mkdirSync(dirname(path), { recursive: true });
-    const text = bundleOf(entry, root);
+    const text = buildBundle(entry, root);
     if (hashOfSources(root, entry) !== hash) return undefined;
     for (const old of readdirSync(dirname(path)))
       if (old.startsWith(`${stem}.`) && !old.includes(hash)) rmSync(join(dirname(path), old), { force: true });
@@ -54,7 +54,7 @@ function hashOfSources(root: string, entry: string): string {
   return hash.digest("hex").slice(0, 32);
 }
 
-function bundleOf(entry: string, root: string): Uint8Array {
+function buildBundle(entry: string, root: string): Uint8Array {
   const { buildSync } = createRequire(join(root, "package.json"))("esbuild") as typeof esbuild;
   const [output] = buildSync({
     absWorkingDir: root,

@@ -7,8 +7,8 @@ export const waitSeconds = (seconds: number): Promise<void> =>
 /** Waits for `work`, for at most `seconds`. The timer is cleared, so that it does not keep the process alive. */
 export async function waitAtMost(seconds: number, work: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise((resolve) => (timer = setTimeout(resolve, seconds * 1000)));
-  await Promise.race([work, late]).finally(() => clearTimeout(timer));
+  const timeout = new Promise((resolve) => (timer = setTimeout(resolve, seconds * 1000)));
+  await Promise.race([work, timeout]).finally(() => clearTimeout(timer));
 }
 
 /**

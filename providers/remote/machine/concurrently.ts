@@ -9,46 +9,46 @@ import { messageOf } from "../../formats/text/refusal.ts";
 export async function runConcurrently<W, T>(
   work: readonly W[],
   atOnce: number,
-  run: (piece: W) => Promise<T>,
+  run: (item: W) => Promise<T>,
 ): Promise<T[]> {
   const results: T[] = [];
   const failures: unknown[] = [];
-  const left = work.entries();
-  const serve = async () => {
+  const queue = work.entries();
+  const worker = async () => {
     // All workers share one iterator, so the first free worker takes the next item.
-    for (const [at, piece] of left) {
+    for (const [at, item] of queue) {
       try {
-        results[at] = await run(piece);
+        results[at] = await run(item);
       } catch (error) {
         failures.push(error);
       }
       if (failures.length > 0) return;
     }
   };
-  await Promise.all(Array.from({ length: Math.min(Math.max(1, atOnce), work.length) }, serve));
+  await Promise.all(Array.from({ length: Math.min(Math.max(1, atOnce), work.length) }, worker));
   if (failures.length > 0) throw combinedError(failures);
   return results;
 }
 
 /** Runs `work` and waits for the background tasks that it starts with `begin`. Throws as `runConcurrently` does. */
-export async function withWorkBeside(
-  work: (begin: (more: () => Promise<void>) => void) => Promise<void>,
+export async function withBackgroundTasks(
+  work: (begin: (task: () => Promise<void>) => void) => Promise<void>,
 ): Promise<void> {
   const failures: unknown[] = [];
   const failed = (error: unknown): void => void failures.push(error);
-  const begun: Promise<void>[] = [];
-  await work((more) => begun.push(more().catch(failed))).catch(failed);
-  await Promise.all(begun);
+  const tasks: Promise<void>[] = [];
+  await work((task) => tasks.push(task().catch(failed))).catch(failed);
+  await Promise.all(tasks);
   if (failures.length > 0) throw combinedError(failures);
 }
 
 /** Returns a function that runs the tasks passed to it in order of arrival, at most `atOnce` at a time. */
-export function takingTurns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
+export function createLimiter(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
   let free = atOnce;
   return async (work) => {
     if (free > 0) free -= 1;
-    else await new Promise<void>((go) => waiting.push(go));
+    else await new Promise<void>((wake) => waiting.push(wake));
     try {
       return await work();
     } finally {

@@ -14,27 +14,27 @@ for (const stream of [process.stdout, process.stderr]) stream.on("error", () => 
 export const engineAddress = (): string | undefined => address?.[0];
 
 /** Checks whether the engine's port accepts a connection within 3 s. */
-export const engineAnswers = (): Promise<boolean> =>
-  address === null ? Promise.resolve(true) : portAnswers(address[1] ?? "", Number(address[2]));
+export const isEngineAlive = (): Promise<boolean> =>
+  address === null ? Promise.resolve(true) : isPortOpen(address[1] ?? "", Number(address[2]));
 
 /** Checks whether the port accepts a connection within 3 s. */
-export function portAnswers(host: string, port: number): Promise<boolean> {
+export function isPortOpen(host: string, port: number): Promise<boolean> {
   return new Promise<boolean>((resolve) => {
     const socket = connect({ host, port, timeout: 3000 });
-    const end = (answer: boolean) => {
+    const finish = (isOpen: boolean) => {
       socket.destroy();
-      resolve(answer);
+      resolve(isOpen);
     };
     socket
-      .on("connect", () => end(true))
-      .on("error", () => end(false))
-      .on("timeout", () => end(false));
+      .on("connect", () => finish(true))
+      .on("error", () => finish(false))
+      .on("timeout", () => finish(false));
   });
 }
 
 /** @throws Error when the engine is gone */
 export async function requireEngine(): Promise<void> {
-  if (await engineAnswers()) return;
+  if (await isEngineAlive()) return;
   throw new Error(
     "pulumi is gone (its port no longer answers): nothing more is done; run `pulumi cancel` and `pulumi up` to go on",
   );

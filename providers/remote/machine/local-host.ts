@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { filterKeys } from "../../formats/collections.ts";
-import { commandSent, faultsWithoutLink, withCommandFault } from "../fault-injection/inject.ts";
+import { faultAfterSend, localFaultKinds, withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
 import {
   type CommandResult,
@@ -14,10 +14,10 @@ import {
 import { recordCommand } from "../record/open-step.ts";
 
 /** Milliseconds that a script gets to clean up after SIGTERM. */
-const grace = 10_000;
+const graceMs = 10_000;
 
 /** The environment for the user's own ssh or Ansible commands, without variables that may hold stack secrets. */
-export const administratorsEnvironment = (): Record<string, string | undefined> =>
+export const userEnvironment = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
 /** Returns an empty string if this machine has no machine id. */
@@ -26,23 +26,23 @@ export const readOwnMachineId = async (): Promise<string> =>
 
 export const thisMachine: ScriptRunner = {
   name: "this machine",
-  ask: (script, options) => runHere(script, options, () => undefined),
+  ask: (script, options) => runLocally(script, options, () => undefined),
   run: (script, options) =>
     recordCommand({ ...options, host: "this machine", script }, () =>
-      runHere(...withCommandFault(thisMachine.name, script, options), () =>
-        commandSent(thisMachine.name, faultsWithoutLink),
+      runLocally(...withCommandFault(thisMachine.name, script, options), () =>
+        faultAfterSend(thisMachine.name, localFaultKinds),
       ),
     ),
 };
 
 /** @throws RemoteError as `RemoteHost.run` does */
-async function runHere(script: string, options: CommandOptions, sent: () => void): Promise<CommandResult> {
+async function runLocally(script: string, options: CommandOptions, onStart: () => void): Promise<CommandResult> {
   const started = performance.now();
   // Only PATH and TMPDIR are passed on, to keep out ETCD_* variables, proxy settings and secrets.
   const { PATH = "/usr/sbin:/usr/bin:/sbin:/bin", TMPDIR } = process.env;
   const env = { PATH, LC_ALL: "C", ...(TMPDIR === undefined ? {} : { TMPDIR }) };
   const child = spawn("/bin/sh", ["-c", script], { env, detached: true, cwd: "/" });
-  sent();
+  onStart();
   const { code, bytes, stderr, cut } = await watch(child, options);
   const took = performance.now() - started;
   const fail = (outcome: "failed" | "unknown", seen: string, cause?: unknown) =>
@@ -62,7 +62,7 @@ async function runHere(script: string, options: CommandOptions, sent: () => void
   return { code, bytes, stdout: bytes.toString("utf8"), stderr, took };
 }
 
-interface EndedScript {
+interface ScriptResult {
   code: number | null;
   /** The script's stdout. */
   bytes: Buffer;
@@ -71,24 +71,24 @@ interface EndedScript {
   cut: Error | undefined;
 }
 
-function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<EndedScript> {
+function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<ScriptResult> {
   const output: { stdout: Buffer[]; stderr: Buffer[] } = { stdout: [], stderr: [] };
   let [size, cut]: [number, Error | undefined] = [0, undefined];
   let killer: NodeJS.Timeout | undefined;
-  const end = (why: Error) => {
+  const stop = (why: Error) => {
     if (cut !== undefined) return;
     cut = why;
     signalGroup(child, "SIGTERM");
-    killer = setTimeout(() => signalGroup(child, "SIGKILL"), grace);
+    killer = setTimeout(() => signalGroup(child, "SIGKILL"), graceMs);
   };
-  const timer = setTimeout(() => end(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
+  const timer = setTimeout(() => stop(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
   for (const name of ["stdout", "stderr"] as const)
     child[name].on("data", (chunk: Buffer) => {
       size += chunk.length;
-      if (size > (options.limit ?? defaultOutputLimit)) end(new Error("too much output"));
+      if (size > (options.limit ?? defaultOutputLimit)) stop(new Error("too much output"));
       else output[name].push(chunk);
     });
-  feed(child, options.stdin, end);
+  feed(child, options.stdin, stop);
   return new Promise((resolve, reject) => {
     child.once("error", reject);
     child.once("close", (code) => {
@@ -101,7 +101,7 @@ function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): 
 }
 
 /** A script need not read all of its input, so a broken pipe is ignored and only the exit code matters. */
-function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdin"], end: (why: Error) => void): void {
+function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdin"], stop: (why: Error) => void): void {
   child.stdin.on("error", () => undefined);
   if (typeof stdin !== "function") {
     child.stdin.end(stdin);
@@ -109,7 +109,7 @@ function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdi
   }
   const source = stdin();
   source.once("error", (error: Error) =>
-    end(new Error(`what was to be sent to it could not be read (${error.message})`)),
+    stop(new Error(`what was to be sent to it could not be read (${error.message})`)),
   );
   child.once("close", () => source.destroy());
   source.pipe(child.stdin);

@@ -3,18 +3,18 @@ import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { errorCode } from "../host/errors.ts";
-import type { JudgingMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
+import type { LocalMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
 import { engineAddress } from "./engine.ts";
 
 /** systemd recommends keeping machine ids private, and hashes are enough to compare them. */
-const hashed = (path: string): string | undefined => {
+const hashIdFile = (path: string): string | undefined => {
   const text = orUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
 };
 
-function orUndefined<T>(ask: () => T): T | undefined {
+function orUndefined<T>(read: () => T): T | undefined {
   try {
-    return ask();
+    return read();
   } catch {
     return undefined;
   }
@@ -22,8 +22,8 @@ function orUndefined<T>(ask: () => T): T | undefined {
 
 /** Returns undefined if /proc does not provide the ids, as on systems other than Linux. */
 function machineIds(): MachineIds | undefined {
-  const machine = hashed("/etc/machine-id") ?? "0";
-  const boot = hashed("/proc/sys/kernel/random/boot_id");
+  const machine = hashIdFile("/etc/machine-id") ?? "0";
+  const boot = hashIdFile("/proc/sys/kernel/random/boot_id");
   const pidns = /\d+/.exec(orUndefined(() => readlinkSync("/proc/self/ns/pid")) ?? "")?.[0];
   return boot === undefined || pidns === undefined ? undefined : { machine, boot, pidns };
 }
@@ -34,11 +34,11 @@ function startOf(pid: number): string | undefined {
     .replace(/^[^]*\) /, "")
     .split(" ");
   if (state === "Z" || state === "X") return undefined;
-  return fields[18] ?? (isThere(pid) ? "" : undefined);
+  return fields[18] ?? (processExists(pid) ? "" : undefined);
 }
 
 /** Uses signal 0, because /proc can hide the processes of other users (hidepid). */
-function isThere(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {
@@ -46,22 +46,22 @@ function isThere(pid: number): boolean {
   }
 }
 
-const oneWord = (text: string): string => text.replaceAll(/[^\w.@+-]/g, "_");
+const sanitizeName = (text: string): string => text.replaceAll(/[^\w.@+-]/g, "_");
 
 export function thisLockOwner(run: string): LockOwner {
   const machine = machineIds();
   const start = startOf(process.pid);
   const origin: OwnerProcess | undefined =
     machine === undefined || start === undefined ? undefined : { ...machine, start, engine: engineAddress() };
-  const names = { user: oneWord(userName()), host: oneWord(hostname()) };
+  const names = { user: sanitizeName(userName()), host: sanitizeName(hostname()) };
   return { run, ...names, pid: process.pid, since: new Date().toISOString(), origin };
 }
 
 /** Falls back to the numeric user id if the user has no passwd entry. */
 const userName = (): string => orUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
 
-export function judgingMachine(): JudgingMachine {
+export function localMachine(): LocalMachine {
   const known = machineIds() ?? { machine: "", boot: "", pidns: "" };
   const addresses = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));
-  return { ...known, host: oneWord(hostname()), bootedAt: Date.now() - uptime() * 1000, addresses, startOf };
+  return { ...known, host: sanitizeName(hostname()), bootedAt: Date.now() - uptime() * 1000, addresses, startOf };
 }

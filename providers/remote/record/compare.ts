@@ -1,6 +1,6 @@
 /** Detects changes to the audit record. Each line has a seal (the previous line's hash), and journals hold copies. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { type RecordEntry, type RunBegins, beginningAndEnd, journalLineOf, sealOf } from "./entries.ts";
+import { type RecordEntry, type RunBegins, truncateMiddle, formatJournalLine, sealOf } from "./entries.ts";
 import { type EntryLine, parseRecordLines } from "./read.ts";
 
 function* entriesIn(lines: Iterable<string>): Iterable<EntryLine> {
@@ -25,23 +25,23 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     if (run === undefined) {
       runs.set(line.dated, { first: entry, last: line, hasSeals: entry.after !== undefined });
       if (entry.kind !== "run" || entry.state !== "begin" || entry.after !== undefined)
-        broken.push(`${escapeControls(entry.run)}: its beginning is missing, before ${placeOf(entry)}`);
+        broken.push(`${escapeControls(entry.run)}: its beginning is missing, before ${positionOf(entry)}`);
       continue;
     }
     const isSealed = entry.after !== undefined || run.last.entry.after !== undefined;
     if (isSealed && entry.after !== sealOf(run.last.text))
-      broken.push(`${escapeControls(entry.run)}, between ${placeOf(run.last.entry)} and ${placeOf(entry)}`);
+      broken.push(`${escapeControls(entry.run)}, between ${positionOf(run.last.entry)} and ${positionOf(entry)}`);
     run.hasSeals ||= isSealed;
     run.last = line;
   }
   const all = [...runs.values()];
   // A run's first line never has a seal.
-  const bare = all.filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first).map(({ first }) => first);
-  for (const { run } of bare.filter(writesSeals))
+  const noSeal = all.filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first).map(({ first }) => first);
+  for (const { run } of noSeal.filter(writesSeals))
     broken.push(`${escapeControls(run)} has no seals, although its version writes them`);
   return {
     broken,
-    unsealed: bare.filter((first) => !writesSeals(first)).map(({ run }) => escapeControls(run)),
+    unsealed: noSeal.filter((first) => !writesSeals(first)).map(({ run }) => escapeControls(run)),
     sealed: all.filter(({ hasSeals }) => hasSeals).length,
   };
 }
@@ -71,34 +71,34 @@ export function compareWithJournals(
 ): RecordComparison {
   const expected = new Set<string>();
   const commands = new Map<string, string>();
-  const whole = new Set<string>();
+  const complete = new Set<string>();
   const inJournals = new Set([...entriesIn(Object.values(journals).flat())].map(({ entry }) => entry.run));
   for (const { entry } of entriesIn(lines)) {
     if (!inJournals.has(entry.run)) continue;
-    if (entry.kind === "run" && entry.state === "begin") whole.add(entry.run);
-    if (entry.kind === "gap") whole.delete(entry.run);
+    if (entry.kind === "run" && entry.state === "begin") complete.add(entry.run);
+    if (entry.kind === "gap") complete.delete(entry.run);
     // Journals have no `begin` line for a command, so their `end` line contains the command text.
     const isEnd = entry.kind === "command" && entry.state === "end";
     if (entry.kind === "command" && entry.state === "begin") commands.set(`${entry.run} ${entry.id}`, entry.command);
     const command = isEnd ? { command: commands.get(`${entry.run} ${entry.id}`) ?? "" } : {};
-    expected.add(journalLineOf({ ...entry, ...command }));
+    expected.add(formatJournalLine({ ...entry, ...command }));
   }
   let same = 0;
   const others: string[] = [];
   for (const [host, journal] of Object.entries(journals))
     for (const { text, entry } of entriesIn(journal))
       if (expected.has(text)) same += 1;
-      else if (whole.has(entry.run))
-        others.push(`${host}, ${escapeControls(entry.run)}, ${time(entry)}: ${entryInWords(entry)}`);
+      else if (complete.has(entry.run))
+        others.push(`${host}, ${escapeControls(entry.run)}, ${time(entry)}: ${describeEntry(entry)}`);
   return { same, others };
 }
 
 const time = ({ at }: RecordEntry): string => escapeControls(at.slice(11, 19));
 
-const placeOf = (entry: RecordEntry): string => `${time(entry)} (${entryInWords(entry)})`;
+const positionOf = (entry: RecordEntry): string => `${time(entry)} (${describeEntry(entry)})`;
 
-function entryInWords(entry: RecordEntry): string {
+function describeEntry(entry: RecordEntry): string {
   const about = "title" in entry ? entry.title : "what" in entry ? entry.what : entry.kind;
   const end = "result" in entry ? entry.result : "outcome" in entry ? entry.outcome : "begun";
-  return escapeControls(`${beginningAndEnd(about, 80, " … ")}: ${end}`);
+  return escapeControls(`${truncateMiddle(about, 80, " … ")}: ${end}`);
 }

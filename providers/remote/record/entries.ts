@@ -132,64 +132,62 @@ export type RecordEntry = { readonly at: string; readonly run: string; readonly 
 export const sealOf = (line: string): string => sha256Hex(line).slice(0, 32);
 
 /** Formats an entry as ASCII-only JSON, so that no terminal or log viewer interprets part of it as a control code. */
-export const recordLineOf = (entry: RecordEntry): string =>
+export const formatRecordLine = (entry: RecordEntry): string =>
   JSON.stringify(entry).replace(/[\x7f-\uffff]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** The maximum bytes per journal line. The `logger` of util-linux 2.23 cuts messages at 1,023 bytes. */
-export const longestInJournal = 900;
+export const maxJournalLineBytes = 900;
 
 /** Formats an entry for a journal, and shortens its longest fields until the line fits in one message. */
-export function journalLineOf(entry: RecordEntry): string {
+export function formatJournalLine(entry: RecordEntry): string {
   let fields: Record<string, unknown> = { ...entry };
   for (;;) {
-    const line = recordLineOf(fields as unknown as RecordEntry);
-    if (line.length <= longestInJournal) return line;
-    fields = shorter(fields);
+    const line = formatRecordLine(fields as unknown as RecordEntry);
+    if (line.length <= maxJournalLineBytes) return line;
+    fields = shortenLongestField(fields);
   }
 }
 
-function shorter(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
+function shortenLongestField(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const texts = Object.entries(fields).map(
     ([key, value]) => [key, Array.isArray(value) ? truncatedList(value.map(String), 3) : value] as const,
   );
   const isLonger = (a: unknown, b: unknown) => typeof a === "string" && a.length > String(b).length;
-  const [longest] = texts.reduce((most, field) => (isLonger(field[1], most[1]) ? field : most), ["", ""]);
+  const [longest] = texts.reduce((max, field) => (isLonger(field[1], max[1]) ? field : max), ["", ""]);
   return Object.fromEntries(
     texts.map(([key, value]) => [
       key,
-      key === longest && typeof value === "string"
-        ? beginningAndEnd(value, Math.floor(value.length / 2), "...")
-        : value,
+      key === longest && typeof value === "string" ? truncateMiddle(value, Math.floor(value.length / 2), "...") : value,
     ]),
   );
 }
 
-const longestCommand = 2000;
+const maxCommandLength = 2000;
 /** Each line is cut to this many characters before it is masked. */
-const longestLine = 4000;
+const maxLineLength = 4000;
 
 /** Prepares a command for the record: masks likely secrets, and omits the middle of a long command. */
 export function maskedCommand(script: string): string {
-  let inside = false;
+  let inPemBlock = false;
   const lines = script.split("\n").map((line) => {
-    inside ||= line.includes("-----BEGIN");
-    const masked = inside ? "[masked]" : maskLine(line.slice(0, longestLine));
-    if (line.includes("-----END")) inside = false;
+    inPemBlock ||= line.includes("-----BEGIN");
+    const masked = inPemBlock ? "[masked]" : maskLine(line.slice(0, maxLineLength));
+    if (line.includes("-----END")) inPemBlock = false;
     return masked;
   });
-  return beginningAndEnd(lines.join("\n"), longestCommand);
+  return truncateMiddle(lines.join("\n"), maxCommandLength);
 }
 
 /** Returns the first line, masked and cut to 500 characters. Later lines are raw host output and are dropped. */
 export function maskedReason(text: string): string {
   const [first = ""] = withoutQuotedOutput(text).split("\n");
-  return beginningAndEnd(maskLine(first.slice(0, longestLine)), 500, " … ");
+  return truncateMiddle(maskLine(first.slice(0, maxLineLength)), 500, " … ");
 }
 
 /** Shortens a text that exceeds `max` characters by omitting its middle. */
-export function beginningAndEnd(text: string, most: number, between?: string): string {
-  if (text.length <= most) return text;
-  const mark = between ?? `\n… ${text.length - most} characters left out …\n`;
-  const head = Math.ceil(most * 0.4);
-  return `${text.slice(0, head)}${mark}${text.slice(text.length - (most - head))}`;
+export function truncateMiddle(text: string, max: number, between?: string): string {
+  if (text.length <= max) return text;
+  const mark = between ?? `\n… ${text.length - max} characters left out …\n`;
+  const head = Math.ceil(max * 0.4);
+  return `${text.slice(0, head)}${mark}${text.slice(text.length - (max - head))}`;
 }

@@ -4,25 +4,25 @@ import { sh } from "../../formats/text/quote.ts";
 /** The syslog tag, as in `journalctl -t openshift-masters`. */
 const journalTag = "openshift-masters";
 
-const patience = 5;
+const maxSeconds = 5;
 
 /**
  * Writes the lines without affecting the script that follows: it sets no variables, reads no input, and its exit code
  * is ignored. A failure is reported only by a line on stderr that starts with `marker`.
- * @param lines at most `longestInJournal` bytes each
+ * @param lines at most `maxJournalLineBytes` bytes each
  */
-export const journalScript = (lines: readonly string[], mark: string): string =>
-  sh`(j=$(printf '%s\n' ${lines} | { t=; if command -v timeout >/dev/null 2>&1; then t='timeout -k 1 ${patience}'; fi
-$t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${mark} "$(printf '%.200s' "$j" | tr '\n' ' ')" >&2) </dev/null >/dev/null
+export const journalScript = (lines: readonly string[], marker: string): string =>
+  sh`(j=$(printf '%s\n' ${lines} | { t=; if command -v timeout >/dev/null 2>&1; then t='timeout -k 1 ${maxSeconds}'; fi
+$t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${marker} "$(printf '%.200s' "$j" | tr '\n' ' ')" >&2) </dev/null >/dev/null
 `;
 
 /** Splits stderr into the failure that `journalScript` reported, if any, and the remaining text. */
-export function journalFlaw(stderr: string, mark: string): { flaw: string | undefined; rest: string } {
-  const at = stderr.indexOf(`${mark} `);
+export function splitJournalError(stderr: string, marker: string): { flaw: string | undefined; rest: string } {
+  const at = stderr.indexOf(`${marker} `);
   if (at < 0) return { flaw: undefined, rest: stderr };
   const end = stderr.indexOf("\n", at);
   const after = end < 0 ? stderr.length : end + 1;
-  const flaw = stderr.slice(at + mark.length + 1, end < 0 ? undefined : end).trim();
+  const flaw = stderr.slice(at + marker.length + 1, end < 0 ? undefined : end).trim();
   return { flaw: flaw === "" ? "logger did not end in time" : flaw, rest: stderr.slice(0, at) + stderr.slice(after) };
 }
 
@@ -31,8 +31,8 @@ export function journalFlaw(stderr: string, mark: string): { flaw: string | unde
  * also reads rsyslog's files, because on RHEL 7 the journal does not survive a reboot.
  * @param maxBytes the output limit. The newest lines are kept.
  */
-export const readJournalScript = (run: string, most: number): string =>
+export const readJournalScript = (run: string, maxBytes: number): string =>
   sh`{ journalctl -t ${journalTag} -o cat --no-pager 2>/dev/null
 grep -ho ${` ${journalTag}: {.*`} /var/log/messages /var/log/messages-* /var/log/syslog /var/log/syslog.1 2>/dev/null | sed ${`s/^ ${journalTag}: //`}
-} | grep -F ${`"run":${JSON.stringify(run).slice(0, -1)}`} | awk '!seen[$0]++' | tail -c ${most}
+} | grep -F ${`"run":${JSON.stringify(run).slice(0, -1)}`} | awk '!seen[$0]++' | tail -c ${maxBytes}
 `;

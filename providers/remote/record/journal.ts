@@ -1,13 +1,13 @@
 /** Queues audit lines for a host's journal. They are sent with the next command, to avoid an extra round trip. */
 import { randomBytes } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { journalFlaw, journalScript } from "./journal-script.ts";
+import { splitJournalError, journalScript } from "./journal-script.ts";
 
 /** The marker is random, so that a host cannot predict it. */
-const mark = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
+const marker = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
 
 /** The number of lines is limited because the whole command must fit in one argument of 128 KiB. */
-const mostAtOnce = 20;
+const maxLinesPerCommand = 20;
 
 /** Journal lines that are sent along with a command. */
 export interface CarriedLines {
@@ -23,44 +23,44 @@ export const noLines: CarriedLines = { script: "", heard: (stderr) => stderr, ba
 
 export class Journal {
   readonly host: string;
-  readonly #flawed: (host: string, why: string) => void;
-  #waiting: string[] = [];
+  readonly #onFailure: (host: string, reason: string) => void;
+  #queue: string[] = [];
   #broken = false;
 
   /** @param onFailure called once if the journal cannot be written, after which new lines are dropped */
-  constructor(host: string, flawed: (host: string, why: string) => void) {
+  constructor(host: string, onFailure: (host: string, reason: string) => void) {
     this.host = host;
-    this.#flawed = flawed;
+    this.#onFailure = onFailure;
   }
 
   get isWaiting(): boolean {
-    return this.#waiting.length > 0;
+    return this.#queue.length > 0;
   }
 
   add(line: string): void {
-    if (!this.#broken) this.#waiting.push(line);
+    if (!this.#broken) this.#queue.push(line);
   }
 
   take(): CarriedLines {
-    if (this.#waiting.length === 0) return noLines;
-    const lines = this.#waiting.splice(0, mostAtOnce);
+    if (this.#queue.length === 0) return noLines;
+    const lines = this.#queue.splice(0, maxLinesPerCommand);
     return {
-      script: journalScript(lines, mark),
-      heard: (stderr) => this.#heard(stderr),
-      back: () => this.#waiting.unshift(...(this.#broken ? [] : lines)),
+      script: journalScript(lines, marker),
+      heard: (stderr) => this.#checkStderr(stderr),
+      back: () => this.#queue.unshift(...(this.#broken ? [] : lines)),
     };
   }
 
   /** Stops writing to this journal. */
-  fail(why: string): void {
+  fail(reason: string): void {
     if (this.#broken) return;
     this.#broken = true;
-    this.#waiting = [];
-    this.#flawed(this.host, escapeControls(why));
+    this.#queue = [];
+    this.#onFailure(this.host, escapeControls(reason));
   }
 
-  #heard(stderr: string): string {
-    const { flaw, rest } = journalFlaw(stderr, mark);
+  #checkStderr(stderr: string): string {
+    const { flaw, rest } = splitJournalError(stderr, marker);
     if (flaw !== undefined) this.fail(flaw);
     return rest;
   }

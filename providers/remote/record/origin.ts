@@ -12,19 +12,19 @@ export type RunOrigin = Pick<RunBegins, "user" | "sudo" | "from" | "machine" | "
 export const approvedVariable = "OPENSHIFT_MASTERS_APPROVED";
 
 export function runOrigin(env: Readonly<Record<string, string | undefined>> = process.env): RunOrigin {
-  const given = (key: string, name: string) => {
+  const fromEnv = (key: string, name: string) => {
     const value = env[name]?.split(" ")[0] ?? "";
     return value === "" ? {} : { [key]: value.slice(0, 200) };
   };
   return {
     user: userInfo().username,
-    ...given("sudo", "SUDO_USER"),
-    ...given("from", "SSH_CONNECTION"),
+    ...fromEnv("sudo", "SUDO_USER"),
+    ...fromEnv("from", "SSH_CONNECTION"),
     machine: hostname(),
     pid: process.pid,
-    ...given("project", "PULUMI_NODEJS_PROJECT"),
-    ...given("stack", "PULUMI_STACK"),
-    ...given("plan", approvedVariable),
+    ...fromEnv("project", "PULUMI_NODEJS_PROJECT"),
+    ...fromEnv("stack", "PULUMI_STACK"),
+    ...fromEnv("plan", approvedVariable),
   };
 }
 

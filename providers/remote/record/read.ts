@@ -66,7 +66,7 @@ export interface EntryLine {
 export function* parseRecordLines(lines: Iterable<string>): Iterable<EntryLine | Pick<EntryLine, "text">> {
   const datedIds = new Map<string, string>();
   for (const text of lines) {
-    const entry = readEntry(text);
+    const entry = parseRecordEntry(text);
     if (entry !== undefined) {
       const known = entry.kind === "run" && entry.state === "begin" ? undefined : datedIds.get(entry.run);
       const dated = known ?? `${entry.at.slice(0, 10).replaceAll("-", "")}-${entry.run}`;
@@ -81,7 +81,7 @@ export const summarizeRecord = (lines: Iterable<string>): RecordedRuns<RunSummar
   collectRuns(lines, emptySummary, addToSummary);
 
 /** Keeps every step and command. Unknown kinds and states, as a later version might write, are skipped. */
-export const readRecord = (lines: Iterable<string>): RecordedRuns => collectRuns(lines, emptyRun, addToRun);
+export const parseRecord = (lines: Iterable<string>): RecordedRuns => collectRuns(lines, emptyRun, addToRun);
 
 function collectRuns<Run>(
   lines: Iterable<string>,
@@ -100,7 +100,7 @@ function collectRuns<Run>(
 }
 
 /** Returns undefined if the line is incomplete or was not written by this program. */
-export function readEntry(line: string): RecordEntry | undefined {
+export function parseRecordEntry(line: string): RecordEntry | undefined {
   let value: unknown;
   try {
     value = JSON.parse(line);
@@ -110,9 +110,9 @@ export function readEntry(line: string): RecordEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Record<string, unknown>;
   // In a shortened journal line, each list is a single string, and an empty list is an empty string.
-  for (const key of lists) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
-  const isOurs = ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(fits);
-  return isOurs && isWhole(fields) ? (value as RecordEntry) : undefined;
+  for (const key of listFields) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
+  const isOurs = ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(isWellTyped);
+  return isOurs && hasRequiredFields(fields) ? (value as RecordEntry) : undefined;
 }
 
 /** The fields that the formatting code relies on, keyed by kind, or by kind and state. */
@@ -122,24 +122,24 @@ const requiredFields = new Map([
   ["host", ["reason"]],
 ]);
 
-const isWhole = (fields: Readonly<Record<string, unknown>>): boolean =>
+const hasRequiredFields = (fields: Readonly<Record<string, unknown>>): boolean =>
   [fields["kind"] as string, [fields["kind"], fields["state"]].join(" ")].every((sort) =>
     (requiredFields.get(sort) ?? []).every((key) => key in fields),
   );
 
-const numbers = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
-const lists = new Set(["leaves", "stays", "members", "nodes", "returns", "joins", "adopts"]);
-const texts = new Set(
+const numberFields = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
+const listFields = new Set(["leaves", "stays", "members", "nodes", "returns", "joins", "adopts"]);
+const textFields = new Set(
   `state resource does host title what command result outcome reason user sudo from machine
   program version plan after`.split(/\s+/),
 );
 const isText = (value: unknown): boolean => typeof value === "string";
 
 /** Checks that a known field has its expected type. Unknown fields from later versions may be strings or objects. */
-function fits([key, value]: [string, unknown]): boolean {
-  if (numbers.has(key)) return typeof value === "number";
-  if (lists.has(key)) return Array.isArray(value) && value.every(isText);
-  return isText(value) || (typeof value === "object" && !texts.has(key));
+function isWellTyped([key, value]: [string, unknown]): boolean {
+  if (numberFields.has(key)) return typeof value === "number";
+  if (listFields.has(key)) return Array.isArray(value) && value.every(isText);
+  return isText(value) || (typeof value === "object" && !textFields.has(key));
 }
 
 const emptySummary = ({ entry, dated }: EntryLine): RunSummary => ({
@@ -197,7 +197,7 @@ function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>
 }
 
 /** @param isAlive whether the run's process is still running */
-export function runEndInWords(run: RunSummary, isAlive: boolean): string {
+export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
   const gap = run.missed > 0 ? `, ${run.missed} lines missing` : "";
   if (run.end !== undefined) return `${run.end.result}${gap}`;
   if (run.fromJournals === true) return "unknown: it is in the hosts' journals alone";

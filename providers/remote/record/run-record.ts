@@ -10,7 +10,7 @@ import {
   type RunResult,
   type StepBegins,
   type StepResult,
-  beginningAndEnd,
+  truncateMiddle,
   maskedReason,
 } from "./entries.ts";
 import type { Journal } from "./journal.ts";
@@ -46,13 +46,13 @@ export class RunRecord {
   #since = 0;
   #begun: Promise<void> | undefined;
   #isOpen = false;
-  #underWay = 0;
+  #runningSteps = 0;
   #failed = false;
   #isInterrupted = false;
 
   /** `archive` is the local backup folder and `run` is the run's id. `log` prints warnings about failed writes. */
-  constructor(archive: string, run: string, say: (text: string) => void = console.log) {
-    this.#writer = new RecordWriter(archive, run, (text) => say(`[record] ${escapeControls(text)}`));
+  constructor(archive: string, run: string, log: (text: string) => void = console.log) {
+    this.#writer = new RecordWriter(archive, run, (text) => log(`[record] ${escapeControls(text)}`));
   }
 
   /** Call this before anything is changed. @throws Refusal if the transcript cannot be written */
@@ -78,11 +78,11 @@ export class RunRecord {
     this.#since = performance.now();
     this.#writer.open({ kind: "run", state: "begin", ...runOrigin(), program, version: packageVersion(), ...subject });
     this.#isOpen = true;
-    for (const signal of signals) process.once(signal, this.#signalled);
+    for (const signal of signals) process.once(signal, this.#onSignal);
   }
 
   /** The engine stops its providers with SIGINT when it is done with them. The other signals also finish the run. */
-  readonly #signalled = (signal: NodeJS.Signals): void => {
+  readonly #onSignal = (signal: NodeJS.Signals): void => {
     this.end();
     process.kill(process.pid, signal);
   };
@@ -106,9 +106,9 @@ export class RunRecord {
   async step<T>(place: StepPlace, step: StepToRecord, work: () => Promise<T>): Promise<T> {
     const { do: does, host, title } = step;
     const about = { step: this.#writer.next(), ...place, does, host, title: recordedText(title) };
-    const written = new WrittenStep(this.#writer, about);
+    const written = new RecordedStep(this.#writer, about);
     this.require();
-    this.#underWay += 1;
+    this.#runningSteps += 1;
     try {
       const done = await runInStep(written, work);
       written.end("done");
@@ -117,7 +117,7 @@ export class RunRecord {
       written.end(step.apart === true ? "left behind" : "failed", error);
       throw error;
     } finally {
-      this.#underWay -= 1;
+      this.#runningSteps -= 1;
     }
   }
 
@@ -169,11 +169,11 @@ export class RunRecord {
     if (!this.#isOpen) return;
     this.#writer.write({ kind: "run", state: "end", result, seconds: secondsSince(this.#since) }, true);
     this.#isOpen = false;
-    for (const signal of signals) process.removeListener(signal, this.#signalled);
+    for (const signal of signals) process.removeListener(signal, this.#onSignal);
   }
 
   #result(): RunResult {
-    if (this.#underWay > 0 || this.#isInterrupted) return "interrupted";
+    if (this.#runningSteps > 0 || this.#isInterrupted) return "interrupted";
     return this.#failed ? "failed" : "done";
   }
 }
@@ -181,19 +181,19 @@ export class RunRecord {
 /** Formats an error as a single line for the record, with secrets masked. */
 const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 
-const recordedText = (text: string): string => beginningAndEnd(escapeControls(text), 400, " … ");
+const recordedText = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
 
 /** @param then an earlier value of `performance.now()` */
 export const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
 export type StepDescription = Omit<StepBegins, "kind" | "state">;
 
-class WrittenStep implements OpenStep {
+class RecordedStep implements OpenStep {
   readonly #writer: RecordWriter;
   readonly #about: StepDescription;
   readonly #since = performance.now();
   readonly #begins;
-  readonly #touched = new Set<Journal>();
+  readonly #journals = new Set<Journal>();
 
   /** Writes the step's `begin` entry. */
   constructor(writer: RecordWriter, about: StepDescription) {
@@ -206,8 +206,8 @@ class WrittenStep implements OpenStep {
     const about = { id: this.#writer.next(), step: this.#about.step, host, what: recordedText(what) } as const;
     const since = performance.now();
     this.#writer.write({ kind: "command", state: "begin", ...about, command });
-    if (journal !== undefined && !this.#touched.has(journal)) this.#writer.tell(journal, this.#begins);
-    if (journal !== undefined) this.#touched.add(journal);
+    if (journal !== undefined && !this.#journals.has(journal)) this.#writer.tell(journal, this.#begins);
+    if (journal !== undefined) this.#journals.add(journal);
     return (ended) => {
       const end = { kind: "command", state: "end", ...about, ...ended, seconds: secondsSince(since) } as const;
       const written = this.#writer.write(end);
@@ -219,6 +219,6 @@ class WrittenStep implements OpenStep {
     const reason = error === undefined ? {} : { reason: recordedReason(error) };
     const seconds = secondsSince(this.#since);
     const end = this.#writer.write({ kind: "step", state: "end", ...this.#about, result, ...reason, seconds });
-    for (const journal of this.#touched) this.#writer.tell(journal, end);
+    for (const journal of this.#journals) this.#writer.tell(journal, end);
   }
 }

@@ -1,13 +1,13 @@
 /** Formats the audit record for a terminal, truncated and escaped: a table of runs, or the details of one run. */
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import type { CommandBegins, CommandEnds } from "./entries.ts";
-import { type RecordedRun, type RunSummary, runEndInWords } from "./read.ts";
+import { type RecordedRun, type RunSummary, describeRunEnd } from "./read.ts";
 
-const widest = 300;
+const maxLineWidth = 300;
 
-const shown = (text: string): string => {
+const escaped = (text: string): string => {
   const safe = escapeControls(text);
-  return safe.length > widest ? `${safe.slice(0, widest)}…` : safe;
+  return safe.length > maxLineWidth ? `${safe.slice(0, maxLineWidth)}…` : safe;
 };
 
 /** Aligns the rows in columns. The last column is not padded. */
@@ -21,9 +21,9 @@ export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
 const time = (at: string): string => at.slice(0, 19).replace("T", " ");
 const took = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
 const commit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
-const namesInShort = (all: readonly string[] = []): string => (all.length > 0 ? truncatedList(all, 3) : "–");
+const hostList = (all: readonly string[] = []): string => (all.length > 0 ? truncatedList(all, 3) : "–");
 
-export function whoRan({ begin }: RunSummary): string {
+export function describeRunUser({ begin }: RunSummary): string {
   if (begin === undefined) return "unknown";
   const from = begin.from === undefined ? "" : ` from ${begin.from}`;
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
@@ -41,45 +41,45 @@ export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: stri
   ].filter(({ hosts }) => hosts.length > 0);
 }
 
-function changesInShort(run: RunSummary): string {
+function summarizeChanges(run: RunSummary): string {
   if (run.begin?.only === "backup") return "– (backup)";
-  const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${namesInShort(hosts)}`);
+  const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${hostList(hosts)}`);
   return changes.length === 0 ? "–" : changes.join("; ");
 }
 
 /** Formats one line per run. @param isAlive checks whether a run's process is still running */
 export function runTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
-  const heads = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
+  const headers = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
   const rows = runs.map((run) => [
     run.run,
     time(run.begin?.at ?? run.last),
-    whoRan(run),
+    describeRunUser(run),
     commit(run.begin?.program ?? "unknown"),
-    changesInShort(run),
+    summarizeChanges(run),
     String(run.stepCount),
     String(run.commandCount),
-    runEndInWords(run, isAlive(run)),
+    describeRunEnd(run, isAlive(run)),
   ]);
-  return alignedColumns([heads, ...rows].map((row) => row.map(shown)));
+  return alignedColumns([headers, ...rows].map((row) => row.map(escaped)));
 }
 
 /** Formats the details of one run: a header, then each step with its commands and, optionally, their scripts. */
-export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): Iterable<string> {
+export function* formatRunDetails(run: RecordedRun, isAlive: boolean, full: boolean): Iterable<string> {
   const { begin, end } = run;
   yield* alignedColumns([
-    ["run", shown(run.run)],
-    ["began", shown(`${time(begin?.at ?? run.last)} UTC`)],
-    ["who", shown(`${whoRan(run)}, process ${begin?.pid ?? "unknown"}`)],
-    ["program", shown(begin?.program ?? "unknown")],
-    ...(begin?.stack === undefined ? [] : [["stack", shown(`${begin.project ?? ""}/${begin.stack}`)]]),
-    ...(begin?.plan === undefined ? [] : [["approved plan", shown(begin.plan)]]),
-    ...changesOfRun(run).map(({ what, hosts }) => [what, shown(namesInShort(hosts))]),
-    ...(begin?.nodes === undefined ? [] : [["as nodes", shown(truncatedList(begin.nodes, 10))]]),
-    ["stays", shown(namesInShort(begin?.stays))],
+    ["run", escaped(run.run)],
+    ["began", escaped(`${time(begin?.at ?? run.last)} UTC`)],
+    ["who", escaped(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
+    ["program", escaped(begin?.program ?? "unknown")],
+    ...(begin?.stack === undefined ? [] : [["stack", escaped(`${begin.project ?? ""}/${begin.stack}`)]]),
+    ...(begin?.plan === undefined ? [] : [["approved plan", escaped(begin.plan)]]),
+    ...changesOfRun(run).map(({ what, hosts }) => [what, escaped(hostList(hosts))]),
+    ...(begin?.nodes === undefined ? [] : [["as nodes", escaped(truncatedList(begin.nodes, 10))]]),
+    ["stays", escaped(hostList(begin?.stays))],
     [
       "end",
-      shown(
-        `${runEndInWords(run, isAlive)}, ${time(end?.at ?? run.last)} UTC${end === undefined ? " (its last line)" : `, ${took(end.seconds)}`}`,
+      escaped(
+        `${describeRunEnd(run, isAlive)}, ${time(end?.at ?? run.last)} UTC${end === undefined ? " (its last line)" : `, ${took(end.seconds)}`}`,
       ),
     ],
   ]);
@@ -87,18 +87,18 @@ export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): I
   for (const [number, step] of run.steps) {
     const { resource, number: n, of, host, title, at } = step.begin;
     const how = step.end?.result ?? (isAlive ? "under way" : "no end");
-    yield shown(`${at.slice(11, 19)}  ${how}  ${took(step.end?.seconds)}  ${resource} ${n}/${of}  ${host}: ${title}`);
-    if (step.end?.reason !== undefined) yield shown(`            ${step.end.reason}`);
-    for (const command of run.commands.values()) if (command.begin.step === number) yield* commandLines(command, whole);
+    yield escaped(`${at.slice(11, 19)}  ${how}  ${took(step.end?.seconds)}  ${resource} ${n}/${of}  ${host}: ${title}`);
+    if (step.end?.reason !== undefined) yield escaped(`            ${step.end.reason}`);
+    for (const command of run.commands.values()) if (command.begin.step === number) yield* commandLines(command, full);
   }
-  for (const { state, resource, host, reason } of run.hosts) yield shown(`${state}  ${resource}  ${host}: ${reason}`);
+  for (const { state, resource, host, reason } of run.hosts) yield escaped(`${state}  ${resource}  ${host}: ${reason}`);
   for (const { resource, result, reason } of run.resources)
-    if (result === "failed") yield shown(`failed  ${resource}: ${reason ?? ""}`);
+    if (result === "failed") yield escaped(`failed  ${resource}: ${reason ?? ""}`);
 }
 
-function* commandLines({ begin, end }: { begin: CommandBegins; end?: CommandEnds }, whole: boolean): Iterable<string> {
+function* commandLines({ begin, end }: { begin: CommandBegins; end?: CommandEnds }, full: boolean): Iterable<string> {
   const exit = end?.exit === undefined ? "" : ` (exit ${end.exit})`;
-  yield shown(`            ${end?.outcome ?? "no end"}${exit}  ${took(end?.seconds)}  ${begin.host}: ${begin.what}`);
-  if (!whole) return;
-  for (const line of begin.command.split("\n")) yield shown(`              $ ${line}`);
+  yield escaped(`            ${end?.outcome ?? "no end"}${exit}  ${took(end?.seconds)}  ${begin.host}: ${begin.what}`);
+  if (!full) return;
+  for (const line of begin.command.split("\n")) yield escaped(`              $ ${line}`);
 }

@@ -13,14 +13,14 @@ import {
 import { dirname, join } from "node:path";
 
 /** Returns the path of the transcript, which is in the backup folder. */
-export const transcriptIn = (archive: string): string => join(archive, "transcript.jsonl");
+export const transcriptPathIn = (archive: string): string => join(archive, "transcript.jsonl");
 
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
 
 export class Transcript {
   readonly path: string;
   /** True if the file may end in a partial line, left by a killed run or a full disk. */
-  #torn = true;
+  #mayBePartial = true;
 
   constructor(path: string) {
     this.path = path;
@@ -29,7 +29,7 @@ export class Transcript {
   /** Creates the file and its folder if needed. @throws a file system error, or Error if it is not a regular file */
   prepare(): void {
     mkdirSync(dirname(this.path), { recursive: true, mode: 0o700 });
-    this.#opened((file) => {
+    this.#withFile((file) => {
       // An append-only file (chattr +a) rejects chmod, so the mode is set only if it is wrong.
       if ((fstatSync(file).mode & 0o777) !== 0o600) chmodSync(this.path, 0o600);
     });
@@ -40,18 +40,18 @@ export class Transcript {
    * @param durable whether the line must survive a power failure
    * @throws a file system error. Readers ignore a partly written line.
    */
-  append(line: string, lasting = false): void {
-    this.#opened((file) => {
-      const bytes = Buffer.from(`${this.#torn && !endsWhole(file) ? "\n" : ""}${line}\n`);
-      this.#torn = true;
+  append(line: string, durable = false): void {
+    this.#withFile((file) => {
+      const bytes = Buffer.from(`${this.#mayBePartial && !endsWithNewline(file) ? "\n" : ""}${line}\n`);
+      this.#mayBePartial = true;
       const written = writeSync(file, bytes);
       if (written < bytes.length) throw new Error(`only ${written} of ${bytes.length} bytes could be written`);
-      this.#torn = false;
-      if (lasting) fsyncSync(file);
+      this.#mayBePartial = false;
+      if (durable) fsyncSync(file);
     });
   }
 
-  #opened(work: (file: number) => void): void {
+  #withFile(work: (file: number) => void): void {
     // These flags avoid following a symbolic link and blocking on a named pipe.
     const file = openSync(this.path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o600);
     try {
@@ -63,7 +63,7 @@ export class Transcript {
   }
 }
 
-function endsWhole(file: number): boolean {
+function endsWithNewline(file: number): boolean {
   const { size } = fstatSync(file);
   const last = Buffer.alloc(1);
   return size === 0 || (readSync(file, last, 0, 1, size - 1) === 1 && last[0] === 10);

@@ -1,26 +1,26 @@
 /** Writes the audit lines of one run. A failed write is reported at once, and `require` then blocks further steps. */
 import { messageOf } from "../../formats/text/refusal.ts";
-import { type RecordEntry, type EntryContent, journalLineOf, recordLineOf, sealOf } from "./entries.ts";
+import { type RecordEntry, type EntryContent, formatJournalLine, formatRecordLine, sealOf } from "./entries.ts";
 import type { Journal } from "./journal.ts";
-import { Transcript, transcriptIn } from "./transcript.ts";
+import { Transcript, transcriptPathIn } from "./transcript.ts";
 
 export class RecordWriter {
   readonly #run: string;
   readonly #transcript: Transcript;
-  readonly #say: (text: string) => void;
+  readonly #log: (text: string) => void;
   /** The run's first line, which is sent to each journal before any other line. */
   #first: RecordEntry | undefined;
-  readonly #introduced = new WeakSet<Journal>();
+  readonly #hasFirstLine = new WeakSet<Journal>();
   /** The seal (hash) of the last line in the transcript. */
-  #last: string | undefined;
-  #numbered = 0;
+  #lastSeal: string | undefined;
+  #counter = 0;
   #missed = 0;
-  #flaw = "";
+  #lastError = "";
 
-  constructor(archive: string, run: string, say: (text: string) => void) {
+  constructor(archive: string, run: string, log: (text: string) => void) {
     this.#run = run;
-    this.#transcript = new Transcript(transcriptIn(archive));
-    this.#say = say;
+    this.#transcript = new Transcript(transcriptPathIn(archive));
+    this.#log = log;
   }
 
   get path(): string {
@@ -29,7 +29,7 @@ export class RecordWriter {
 
   /** Returns the next number for a step or a command. */
   next(): number {
-    return (this.#numbered += 1);
+    return (this.#counter += 1);
   }
 
   /** @throws a file system error */
@@ -45,30 +45,30 @@ export class RecordWriter {
   }
 
   /** Never throws. A failed write is counted, and later recorded as a gap. */
-  write(content: EntryContent, lasting = false): RecordEntry {
+  write(content: EntryContent, durable = false): RecordEntry {
     try {
       if (this.#missed > 0) this.#append(this.#entry({ kind: "gap", state: "end", missed: this.#missed }));
       this.#missed = 0;
-      return this.#append(this.#entry(content), lasting);
+      return this.#append(this.#entry(content), durable);
     } catch (error) {
-      this.#missing(error);
+      this.#noteFailedWrite(error);
       return this.#entry(content);
     }
   }
 
-  #append(entry: RecordEntry, lasting = false): RecordEntry {
-    const line = recordLineOf(entry);
-    this.#transcript.append(line, lasting);
-    this.#last = sealOf(line);
+  #append(entry: RecordEntry, durable = false): RecordEntry {
+    const line = formatRecordLine(entry);
+    this.#transcript.append(line, durable);
+    this.#lastSeal = sealOf(line);
     return entry;
   }
 
-  #missing(error: unknown): void {
+  #noteFailedWrite(error: unknown): void {
     this.#missed += 1;
-    this.#flaw = messageOf(error);
+    this.#lastError = messageOf(error);
     if (this.#missed > 1) return;
-    this.#say(
-      `THE RECORD OF THIS RUN HAS A GAP: ${this.path} cannot be written (${this.#flaw}); the step in hand goes on, and no other is begun`,
+    this.#log(
+      `THE RECORD OF THIS RUN HAS A GAP: ${this.path} cannot be written (${this.#lastError}); the step in hand goes on, and no other is begun`,
     );
   }
 
@@ -76,19 +76,19 @@ export class RecordWriter {
   require(): void {
     if (this.#missed === 0) return;
     throw new Error(
-      `the record of this run cannot be written to ${this.path} (${this.#flaw}): no further step is begun; make it writable, and run \`pulumi up\` again`,
+      `the record of this run cannot be written to ${this.path} (${this.#lastError}): no further step is begun; make it writable, and run \`pulumi up\` again`,
     );
   }
 
   /** Queues a line for a host's journal. The first time, it also queues the run's first line, to identify the run. */
   tell(journal: Journal, entry: RecordEntry): void {
-    if (this.#first !== undefined && !this.#introduced.has(journal)) journal.add(journalLineOf(this.#first));
-    this.#introduced.add(journal);
-    journal.add(journalLineOf(entry));
+    if (this.#first !== undefined && !this.#hasFirstLine.has(journal)) journal.add(formatJournalLine(this.#first));
+    this.#hasFirstLine.add(journal);
+    journal.add(formatJournalLine(entry));
   }
 
   #entry(content: EntryContent): RecordEntry {
-    const after = this.#last === undefined ? {} : { after: this.#last };
+    const after = this.#lastSeal === undefined ? {} : { after: this.#lastSeal };
     return { at: new Date().toISOString(), run: this.#run, ...after, ...content };
   }
 }

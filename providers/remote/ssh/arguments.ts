@@ -16,7 +16,7 @@ const flagsWithValue = Object.fromEntries(
 const optionOfFlag: Readonly<Record<string, string>> = { i: "identityfile", J: "proxyjump", l: "user", p: "port" };
 
 /** Parses the text that follows `ssh`. Returns undefined if a quote is not closed. */
-export function readSshArguments(text: string): SshArguments | undefined {
+export function parseSshArguments(text: string): SshArguments | undefined {
   let args: string[];
   try {
     args = splitHostLine(text.replace(/[\r\n]/g, " ")).map(({ value }) => value);
@@ -39,16 +39,16 @@ const harmlessOption =
   /^(?:-[46AaCqTtvXx]|control\w+|serveralive\w+|connecti?\w+|forward\w+|compression|loglevel|batchmode|tcpkeepalive|identitiesonly|\w+authentications?|stricthostkeychecking|checkhostip)$/;
 
 /** Returns the options, other than those in `handled`, that can affect the destination or the login. */
-export const otherSshOptions = ({ options }: SshArguments, taken: readonly string[]): string[] =>
+export const otherSshOptions = ({ options }: SshArguments, handled: readonly string[]): string[] =>
   [...options]
-    .filter(([name, value]) => !taken.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
+    .filter(([name, value]) => !handled.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
     .map(([name]) => name);
 
 export const isPortNumber = (text: string): boolean =>
   /^\d{1,5}$/.test(text) && Number(text) > 0 && Number(text) < 65536;
 
 /** Parses `[ssh://][user@]host[:port]`. Returns undefined for any other text. */
-export function readJumpHost(text: string): Bastion | undefined {
+export function parseJumpHost(text: string): Bastion | undefined {
   const [, user, plain, bracketed, port] =
     /^(?:ssh:\/\/)?(?:(\w[\w.@-]*)@)?(?:(\w[\w.-]*)|\[([\w:.]+)\])(?::(\d{1,5}))?$/.exec(text) ?? [];
   const host = plain ?? bracketed;
@@ -57,14 +57,14 @@ export function readJumpHost(text: string): Bastion | undefined {
 }
 
 /** Extracts the bastion from `ssh -W %h:%p bastion`. Returns undefined for any other command. */
-export function bastionOfProxyCommand(command: string): Bastion | undefined {
+export function parseProxyBastion(command: string): Bastion | undefined {
   const rest = /^\s*(?:exec\s+)?(?:\/usr\/bin\/|\/bin\/)?ssh\s([^$`;&|<>()]*)$/.exec(command)?.[1];
-  const read = rest === undefined ? undefined : readSshArguments(rest);
-  if (read?.operands.length !== 1 || !/^(?:%h|\[%h\]):%p$/.test(read.options.get("-W") ?? "")) return undefined;
-  const bastion = readJumpHost(read.operands.join());
-  if (bastion === undefined || otherSshOptions(read, ["-W", "user", "port", "identityfile"]).length > 0)
+  const parsed = rest === undefined ? undefined : parseSshArguments(rest);
+  if (parsed?.operands.length !== 1 || !/^(?:%h|\[%h\]):%p$/.test(parsed.options.get("-W") ?? "")) return undefined;
+  const bastion = parseJumpHost(parsed.operands.join());
+  if (bastion === undefined || otherSshOptions(parsed, ["-W", "user", "port", "identityfile"]).length > 0)
     return undefined;
-  const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => read.options.get(name));
+  const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => parsed.options.get(name));
   if ([user, privateKeyPath].join().includes("%") || !isPortNumber(port ?? "22")) return undefined;
   return {
     ...bastion,

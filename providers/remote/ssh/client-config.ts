@@ -8,33 +8,33 @@ import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
-import { administratorsEnvironment } from "../machine/local-host.ts";
+import { userEnvironment } from "../machine/local-host.ts";
 
 /** Maps a lowercase option name to its values. */
 export type ClientOptions = ReadonlyMap<string, readonly string[]>;
 
 /** Timeout for `ssh -G` in seconds. It is needed because `Match exec` can run any command. */
-const answerDeadline = 20;
+const timeoutSeconds = 20;
 /** A placeholder user name that no real configuration contains. */
-const noUser = "openshift-masters-no-user";
+const placeholderUser = "openshift-masters-no-user";
 
 /** Caches every result, so that a host is reached in the same way throughout a run. */
 export class ClientConfig {
   /** Undefined if ssh should read its default configuration files. */
   readonly #file: string | undefined;
-  readonly #answers = new Map<string, Promise<ClientOptions>>();
+  readonly #cache = new Map<string, Promise<ClientOptions>>();
 
   /** @param config the value of the setting `ssh.config` */
   constructor(config: true | string) {
-    const usual = expandHome("~/.ssh/config");
+    const defaultFile = expandHome("~/.ssh/config");
     if (config !== true) this.#file = resolve(expandHome(config));
     // ssh ignores $HOME, but every other `~` in our settings expands to $HOME, so pass the file explicitly.
-    else if (existsSync(usual) && homedir() !== userInfo().homedir) this.#file = usual;
+    else if (existsSync(defaultFile) && homedir() !== userInfo().homedir) this.#file = defaultFile;
   }
 
   /** Returns ssh's built-in defaults. @throws Refusal */
   defaults(): Promise<ClientOptions> {
-    return this.#once("", () => askSsh("/dev/null", "localhost", []));
+    return this.#cached("", () => querySsh("/dev/null", "localhost", []));
   }
 
   /**
@@ -43,80 +43,75 @@ export class ClientConfig {
    * @throws Refusal if ssh is not installed or rejects the configuration
    */
   about(host: string, user?: string): Promise<ClientOptions> {
-    return this.#once(JSON.stringify([host, user]), async () => {
+    return this.#cached(JSON.stringify([host, user]), async () => {
       const defaults = await this.defaults();
-      const all = await askSsh(this.#file, host, user === undefined ? [] : ["-l", user]);
+      const all = await querySsh(this.#file, host, user === undefined ? [] : ["-l", user]);
       const isDefault = (name: string, values: readonly string[]): boolean =>
         values.join() === (name === "hostname" ? host.toLowerCase() : defaults.get(name)?.join());
       const set = new Map([...all].filter(([name, values]) => !isDefault(name, values)));
       if (user !== undefined) set.delete("user");
-      else if (!set.has("user") && (await this.#namesUser(host))) set.set("user", all.get("user") ?? []);
+      else if (!set.has("user") && (await this.#hasExplicitUser(host))) set.set("user", all.get("user") ?? []);
       return set;
     });
   }
 
   /** Checks whether `User` is set explicitly: if it is not, a placeholder appended to the files takes effect. */
-  async #namesUser(host: string): Promise<boolean> {
+  async #hasExplicitUser(host: string): Promise<boolean> {
     const files = this.#file === undefined ? [expandHome("~/.ssh/config"), "/etc/ssh/ssh_config"] : [this.#file];
     const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
     const folder = await mkdtemp(join(tmpdir(), "openshift-masters-ssh-"));
     try {
-      await writeFile(join(folder, "config"), [...texts, `User ${noUser}\n`].join("\nHost *\n"));
-      return (await askSsh(join(folder, "config"), host, [])).get("user")?.[0] !== noUser;
+      await writeFile(join(folder, "config"), [...texts, `User ${placeholderUser}\n`].join("\nHost *\n"));
+      return (await querySsh(join(folder, "config"), host, [])).get("user")?.[0] !== placeholderUser;
     } finally {
       await rm(folder, { recursive: true });
     }
   }
 
-  #once(question: string, ask: () => Promise<ClientOptions>): Promise<ClientOptions> {
-    const answer = this.#answers.get(question) ?? ask();
-    this.#answers.set(question, answer);
-    answer.catch(() => this.#answers.delete(question));
-    return answer;
+  #cached(key: string, load: () => Promise<ClientOptions>): Promise<ClientOptions> {
+    const result = this.#cache.get(key) ?? load();
+    this.#cache.set(key, result);
+    result.catch(() => this.#cache.delete(key));
+    return result;
   }
 }
 
-function askSsh(file: string | undefined, host: string, more: readonly string[]): Promise<ClientOptions> {
+function querySsh(file: string | undefined, host: string, extra: readonly string[]): Promise<ClientOptions> {
   const refusal = (text: string): Refusal => new Refusal("ssh-config", `ssh.config: ${escapeControls(text)}`);
   // ssh inserts the host name into shell commands without quoting it.
   if (!/^[\w:][\w.:-]*$/.test(host)) return Promise.reject(refusal(`${host} is no name that ssh can be asked about`));
-  const words = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...more, "--", host];
+  const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extra, "--", host];
   return new Promise((resolve, reject) => {
-    execFile(
-      "ssh",
-      words,
-      { env: administratorsEnvironment(), timeout: answerDeadline * 1000 },
-      (error, stdout, stderr) => {
-        if (error === null) resolve(printedOptions(stdout));
-        else if (error.code === "ENOENT") reject(refusal("there is no ssh on the PATH: install OpenSSH's client"));
-        else if (error.killed === true) reject(refusal(`\`ssh -G ${host}\` gave no answer within ${answerDeadline} s`));
-        else reject(refusal(`ssh does not take its configuration (${lastLines(stderr, 3).join("; ")}): mend that`));
-      },
-    );
+    execFile("ssh", args, { env: userEnvironment(), timeout: timeoutSeconds * 1000 }, (error, stdout, stderr) => {
+      if (error === null) resolve(parseOptions(stdout));
+      else if (error.code === "ENOENT") reject(refusal("there is no ssh on the PATH: install OpenSSH's client"));
+      else if (error.killed === true) reject(refusal(`\`ssh -G ${host}\` gave no answer within ${timeoutSeconds} s`));
+      else reject(refusal(`ssh does not take its configuration (${lastLines(stderr, 3).join("; ")}): mend that`));
+    });
   });
 }
 
-function printedOptions(stdout: string): ClientOptions {
+function parseOptions(stdout: string): ClientOptions {
   const byName = groupBy(stdout.matchAll(/^(\w+) (.*)$/gm), ([, name = ""]) => name);
   return new Map([...byName].map(([name, lines]) => [name, lines.map(([, , value = ""]) => value)]));
 }
 
 /** The ssh options that this program applies when it connects to a host. */
-const followed = [
+const supported = [
   ...["hostname", "user", "port", "proxyjump", "proxycommand"],
   ...["identityfile", "identityagent", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile"],
 ];
 
-export const isAnyFollowed = (options: ClientOptions): boolean => followed.some((name) => options.has(name));
+export const hasSupportedOption = (options: ClientOptions): boolean => supported.some((name) => options.has(name));
 
-const notFollowed = [
+const unsupported = [
   ...["CertificateFile", "PKCS11Provider", "HostbasedAuthentication", "BindAddress", "BindInterface"],
   ...["KnownHostsCommand", "RevokedHostKeys", "VerifyHostKeyDNS", "StrictHostKeyChecking", "ProxyUseFdpass"],
 ];
 
 /** Returns the configured options that can affect an OpenSSH login, but that this program does not support. */
 export const ignoredOptions = (options: ClientOptions): string[] =>
-  notFollowed.filter((name) => {
+  unsupported.filter((name) => {
     const [value] = options.get(name.toLowerCase()) ?? [];
     return value !== undefined && !(name === "StrictHostKeyChecking" && /^(?:true|yes)$/.test(value));
   });

@@ -1,6 +1,6 @@
 /** Encodes a script as the single command string of an SSH exec request. */
 
-export interface Wrapping {
+export interface WrapOptions {
   /** Whether to run the script as root with `sudo -n`. */
   readonly become: boolean;
   /** Seconds after which the host stops the command (SIGTERM, then SIGKILL 5 s later). Undefined means no limit. */
@@ -14,10 +14,10 @@ export interface Wrapping {
  * process started by sudo, or sshd does not forward signals (before 7.9, as on RHEL 7). On a host without coreutils,
  * only our own timer applies.
  */
-const endedByHost = `command -v timeout >/dev/null 2>&1 && exec timeout -k 5 "$0" /bin/sh -c "$s"; `;
+const hostTimeoutShell = `command -v timeout >/dev/null 2>&1 && exec timeout -k 5 "$0" /bin/sh -c "$s"; `;
 
 /** Variables from a host's shell profile that could send curl to a proxy, or etcdctl and oc to another cluster. */
-const misleadingVariables = [
+const variablesToUnset = [
   ...["http", "https", "ftp", "all", "no"].flatMap((scheme) => [`${scheme}_proxy`, `${scheme.toUpperCase()}_PROXY`]),
   ...["API", "CACERT", "CERT", "KEY", "ENDPOINTS", "USER", "PASSWORD", "WRITE_OUT", "HEX", "DEBUG", "DIAL_TIMEOUT"]
     .concat("COMMAND_TIMEOUT", "KEEPALIVE_TIME", "KEEPALIVE_TIMEOUT", "INSECURE_TRANSPORT", "INSECURE_SKIP_TLS_VERIFY")
@@ -28,22 +28,22 @@ const misleadingVariables = [
 ];
 
 /** Extends PATH with all standard directories, because sudo's default PATH omits /usr/local/bin. */
-const commandEnvironment = `unset ${misleadingVariables.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
+const commandEnvironment = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
 
 /**
  * Builds the command line for a POSIX sh script. The user's login shell parses it first, and can be any shell: csh
  * interprets `!` and newlines inside quotes, and fish interprets backslashes. The script is therefore sent with octal
  * escapes, and decoded by `printf %b`.
  */
-export function sshCommandLine(script: string, wrapping: Wrapping): string {
-  const boot = `${commandEnvironment}s=$(printf %b "$1"); ${wrapping.deadline === undefined ? "" : endedByHost}exec /bin/sh -c "$s"`;
+export function sshCommandLine(script: string, wrapping: WrapOptions): string {
+  const wrapper = `${commandEnvironment}s=$(printf %b "$1"); ${wrapping.deadline === undefined ? "" : hostTimeoutShell}exec /bin/sh -c "$s"`;
   const sudo = wrapping.become ? "sudo -n -- " : "";
   const input = wrapping.stdin ? "" : " </dev/null";
-  return `exec ${sudo}/bin/sh -c '${boot}' ${String(wrapping.deadline ?? "sh")} '${octal(script)}'${input}`;
+  return `exec ${sudo}/bin/sh -c '${wrapper}' ${String(wrapping.deadline ?? "sh")} '${escapeOctal(script)}'${input}`;
 }
 
 /** Escapes as `\0ooo` every UTF-8 byte that some shell could interpret inside single quotes. */
-function octal(script: string): string {
+function escapeOctal(script: string): string {
   const bytes = Buffer.from(script, "utf8").toString("latin1");
   return bytes.replace(
     /[^A-Za-z0-9 _@%+:,./=<>()|&;"$*?#[\]{}-]/g,
@@ -52,7 +52,7 @@ function octal(script: string): string {
 }
 
 /** Recognizes the errors that sudo prints when it refuses to run a command. Returns undefined for other output. */
-export function sudoRefusal(stderr: string, user: string): { seen: string; remedy: string } | undefined {
+export function parseSudoError(stderr: string, user: string): { seen: string; remedy: string } | undefined {
   const allow = `allow it in /etc/sudoers.d: "${user} ALL=(root) NOPASSWD: ALL", or connect as root with become: false`;
   if (/^sudo: .*password is required/m.test(stderr))
     return { seen: `sudo wants a password for ${user}`, remedy: allow };

@@ -12,7 +12,7 @@ import type { HostKeyCheck } from "./host-key.ts";
 import type { SshIdentity } from "./private-key.ts";
 
 /** Milliseconds allowed for connecting and logging in. */
-const connectDeadline = 10_000;
+const connectTimeoutMs = 10_000;
 
 export interface Endpoint {
   readonly user: string;
@@ -36,7 +36,7 @@ export class NoConnection extends Error {
 }
 
 /** The host's key differs from its key in known_hosts, or is revoked. */
-export class OtherHostKey extends NoConnection {}
+export class HostKeyMismatch extends NoConnection {}
 
 /** The host offers only Diffie-Hellman group exchange, which is slow. */
 export class OnlyGroupExchange extends NoConnection {}
@@ -46,7 +46,7 @@ export class OnlyGroupExchange extends NoConnection {}
  * @param slowKex whether to use group exchange, in which checking the host's prime blocks this process for 1 to 5 s
  * @throws OnlyGroupExchange if the host requires group exchange; otherwise NoConnection
  */
-export async function openConnection(endpoint: Endpoint, slowly = false): Promise<SshConnection> {
+export async function openConnection(endpoint: Endpoint, slowKex = false): Promise<SshConnection> {
   const { check } = endpoint;
   if (check.types.length > 0 && check.algorithms.length === 0)
     throw new NoConnection(
@@ -59,10 +59,10 @@ export async function openConnection(endpoint: Endpoint, slowly = false): Promis
     const fail = (cause: Error) => {
       clearTimeout(timer);
       client.destroy();
-      reject(connectionFailure(endpoint, check, logIn, cause, slowly));
+      reject(connectionFailure(endpoint, check, logIn, cause, slowKex));
     };
-    const patience = slowly ? 60_000 : connectDeadline;
-    const timer = setTimeout(() => fail(new Error(`no log-in within ${patience / 1000} s`)), patience);
+    const timeoutMs = slowKex ? 60_000 : connectTimeoutMs;
+    const timer = setTimeout(() => fail(new Error(`no log-in within ${timeoutMs / 1000} s`)), timeoutMs);
     // This listener is never removed, because an `error` event without a listener would crash the process.
     client.on("error", fail);
     client.once("close", () => fail(new Error("the connection was closed during log-in")));
@@ -72,7 +72,7 @@ export async function openConnection(endpoint: Endpoint, slowly = false): Promis
       resolve(new SshConnection(client, endpoint.user));
     });
     try {
-      client.connect({ ...clientOptions(endpoint, check, logIn, slowly), readyTimeout: patience });
+      client.connect({ ...clientOptions(endpoint, check, logIn, slowKex), readyTimeout: timeoutMs });
     } catch (error) {
       fail(error instanceof Error ? error : new Error(String(error)));
     }
@@ -85,25 +85,25 @@ export async function openConnection(endpoint: Endpoint, slowly = false): Promis
  */
 export function openTunnel(bastion: SshConnection, address: string, port: number): Promise<Duplex> {
   return new Promise((resolve, reject) => {
-    let over = false;
+    let gaveUp = false;
     const refuse = (cause: Error) => {
-      over = true;
+      gaveUp = true;
       clearTimeout(timer);
       reject(
         new NoConnection(`the bastion could not reach ${address}:${String(port)} (${cause.message})`, undefined, cause),
       );
     };
-    const timer = setTimeout(() => refuse(new Error("no answer within 10 s")), connectDeadline);
-    const forget = bastion.onLost(refuse);
+    const timer = setTimeout(() => refuse(new Error("no answer within 10 s")), connectTimeoutMs);
+    const unsubscribe = bastion.onLost(refuse);
     bastion.client.forwardOut("127.0.0.1", 0, address, port, (error, channel) => {
-      forget();
+      unsubscribe();
       clearTimeout(timer);
       if (error) {
         refuse(error);
         return;
       }
       channel.on("error", () => undefined);
-      if (over) channel.close();
+      if (gaveUp) channel.close();
       else resolve(channel);
     });
   });
@@ -111,7 +111,7 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
 
 const groupExchange = "diffie-hellman-group-exchange-sha256";
 
-function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowly: boolean): ConnectConfig {
+function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowKex: boolean): ConnectConfig {
   return {
     host: endpoint.address,
     port: endpoint.port,
@@ -123,7 +123,7 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
     algorithms: {
       ...(check.algorithms.length > 0 && { serverHostKey: check.algorithms }),
       // A longer cipher key makes ssh2 request a longer prime, and checking an 8,192-bit prime takes a minute.
-      ...(slowly
+      ...(slowKex
         ? { kex: [groupExchange], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
         : { kex: { append: [], prepend: [], remove: [groupExchange] } }),
     },
@@ -138,27 +138,27 @@ function connectionFailure(
   check: HostKeyCheck,
   logIn: LogInAttempt,
   cause: Error,
-  slowly: boolean,
+  slowKex: boolean,
 ): NoConnection {
   const at = `no SSH connection to ${userAtAddress(endpoint)}`;
-  if (!slowly && /no matching key exchange/.test(cause.message)) return new OnlyGroupExchange(at, undefined, cause);
-  if (slowly && /no matching .*(key exchange|cipher)/.test(cause.message))
+  if (!slowKex && /no matching key exchange/.test(cause.message)) return new OnlyGroupExchange(at, undefined, cause);
+  if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
       `${at}: the ways to agree on a key that it offers are unknown here, or would take minutes (group exchange with a cipher of 256 bits)`,
       "allow one of curve25519-sha256, ecdh-sha2-nistp256 and diffie-hellman-group14-sha256 in KexAlgorithms of its sshd_config",
       cause,
     );
   const refused = check.refused();
-  const Failure = refused?.verdict === "unknown" ? NoConnection : OtherHostKey;
+  const Failure = refused?.verdict === "unknown" ? NoConnection : HostKeyMismatch;
   if (refused) return new Failure(`${at}: ${refused.seen}`, refused.remedy, cause);
   if (/no matching host key/.test(cause.message))
-    return new OtherHostKey(
+    return new HostKeyMismatch(
       `${at}: it has no host key of the types ${check.file} knows it by (${check.types.join(", ")})`,
       "this may be another machine; compare its keys on the host's own console before changing the file",
       cause,
     );
-  const unwelcome = logIn.explain(cause);
-  if (unwelcome) return new NoConnection(`${at}: ${unwelcome.seen}`, unwelcome.remedy, cause);
+  const authFailure = logIn.explain(cause);
+  if (authFailure) return new NoConnection(`${at}: ${authFailure.seen}`, authFailure.remedy, cause);
   return new NoConnection(`${at}: ${cause.message === "" ? errorCode(cause) : cause.message}`, undefined, cause);
 }
 
@@ -170,7 +170,7 @@ class LogInAttempt {
   readonly #user: string;
   readonly #identity: SshIdentity;
   /** The authentication methods that the host still required after the last attempt. */
-  #wanted: readonly AuthenticationType[] = [];
+  #required: readonly AuthenticationType[] = [];
 
   constructor(user: string, identity: SshIdentity) {
     this.#user = user;
@@ -181,14 +181,14 @@ class LogInAttempt {
   offers(): AuthHandlerMiddleware {
     const { keys, agent } = this.#identity;
     const username = this.#user;
-    const ways: AnyAuthMethod[] = [
+    const attempts: AnyAuthMethod[] = [
       ...keys.map((key) => ({ type: "publickey", username, key }) as const),
       ...(agent === undefined ? [] : [{ type: "agent", username, agent } as const]),
       { type: "none", username },
     ];
-    return (left: readonly AuthenticationType[] | null, _partial, next) => {
-      this.#wanted = left ?? [];
-      next(ways.shift() ?? (false as unknown as AuthenticationType));
+    return (remaining: readonly AuthenticationType[] | null, _partial, next) => {
+      this.#required = remaining ?? [];
+      next(attempts.shift() ?? (false as unknown as AuthenticationType));
     };
   }
 
@@ -203,9 +203,9 @@ class LogInAttempt {
           "name the right one in ssh.privateKeyPath, or leave only that in the agent (ssh-add -D, then ssh-add it)",
       };
     if (!/authentication methods failed/.test(cause.message)) return undefined;
-    if (this.#wanted.length > 0 && !this.#wanted.includes("publickey"))
+    if (this.#required.length > 0 && !this.#required.includes("publickey"))
       return {
-        seen: `a key is not enough there for ${user}: it also asks for ${this.#wanted.join(" or ")}`,
+        seen: `a key is not enough there for ${user}: it also asks for ${this.#required.join(" or ")}`,
         remedy: `let ${user} log in from here by a key alone (in its sshd_config: Match Address …, AuthenticationMethods publickey)`,
       };
     if (certificate !== undefined)

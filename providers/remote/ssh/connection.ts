@@ -3,7 +3,7 @@ import type { Client } from "ssh2";
 import { destroySshSocket } from "../library-internals.ts";
 
 /** By default sshd allows 10 sessions per connection (MaxSessions). Two of them are kept free. */
-const mostChannels = 8;
+const maxChannels = 8;
 
 /** An authenticated SSH connection that several commands can use at the same time. */
 export class SshConnection {
@@ -14,8 +14,8 @@ export class SshConnection {
   /** True once a command has confirmed that the login shell prints no output of its own. */
   isLoginQuiet = false;
   /** The `performance.now()` at which a command last started or finished. */
-  #used = performance.now();
-  #limit = mostChannels;
+  #lastUsed = performance.now();
+  #limit = maxChannels;
   #busy = 0;
   readonly #queue: (() => void)[] = [];
   readonly #listeners = new Set<(cause: Error) => void>();
@@ -25,10 +25,10 @@ export class SshConnection {
     this.client = client;
     let cause: Error | undefined;
     client.on("error", (error: Error) => (cause ??= error));
-    client.once("close", () => this.#lose(cause ?? new Error("the other side closed the connection")));
+    client.once("close", () => this.#markLost(cause ?? new Error("the other side closed the connection")));
   }
 
-  #lose(cause: Error): void {
+  #markLost(cause: Error): void {
     if (this.lost !== undefined) return;
     this.lost = cause;
     for (const listener of [...this.#listeners]) listener(cause);
@@ -40,12 +40,12 @@ export class SshConnection {
   async enter(): Promise<void> {
     while (this.#busy >= this.#limit && this.lost === undefined) await new Promise<void>((go) => this.#queue.push(go));
     this.#busy += 1;
-    this.#used = performance.now();
+    this.#lastUsed = performance.now();
   }
 
   leave(): void {
     this.#busy -= 1;
-    this.#used = performance.now();
+    this.#lastUsed = performance.now();
     this.#queue.shift()?.();
   }
 
@@ -64,8 +64,8 @@ export class SshConnection {
 
   /** Closes the connection if it has been idle for at least `seconds`. The next command opens a new one. */
   rest(seconds: number): void {
-    if (this.#busy > 0 || this.lost !== undefined || performance.now() - this.#used < seconds * 1000) return;
-    this.#lose(new Error("nobody used it, so it was closed"));
+    if (this.#busy > 0 || this.lost !== undefined || performance.now() - this.#lastUsed < seconds * 1000) return;
+    this.#markLost(new Error("nobody used it, so it was closed"));
     this.client.end();
     setTimeout(() => destroySshSocket(this.client), 2000).unref();
   }
@@ -83,9 +83,9 @@ export class SshConnection {
         resolve();
         return;
       }
-      const hurry = setTimeout(() => destroySshSocket(this.client), 2000);
+      const forceClose = setTimeout(() => destroySshSocket(this.client), 2000);
       this.onLost(() => {
-        clearTimeout(hurry);
+        clearTimeout(forceClose);
         resolve();
       });
       this.client.end();

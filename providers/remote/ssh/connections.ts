@@ -4,11 +4,11 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { commandSent } from "../fault-injection/inject.ts";
+import { faultAfterSend } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
-import { runConcurrently, takingTurns } from "../machine/concurrently.ts";
+import { runConcurrently, createLimiter } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { NoConnection, OnlyGroupExchange, OtherHostKey, openConnection, openTunnel } from "./connect.ts";
+import { NoConnection, OnlyGroupExchange, HostKeyMismatch, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type HostKeyCheck, hostKeyCheck } from "./host-key.ts";
 import { type SshIdentity, loadIdentity } from "./private-key.ts";
@@ -31,19 +31,19 @@ export class Connections {
   readonly #connections = new Map<string, Promise<SshConnection>>();
   readonly #identities = new Map<string, Promise<SshIdentity>>();
   /** Serializes key exchanges that block this process for seconds, so that other connections can run in between. */
-  readonly #oneByOne = takingTurns(1);
+  readonly #slowKexQueue = createLimiter(1);
   /** ProxyCommands may share a bastion, and its sshd drops logins beyond 10 at a time (MaxStartups). */
-  readonly #fewAtOnce = takingTurns(5);
+  readonly #proxyQueue = createLimiter(5);
   #closed = false;
-  #flaws = 0;
+  #journalErrors = 0;
   #guard: HostContext["guard"] | undefined;
-  readonly #say: (text: string) => void;
+  readonly #log: (text: string) => void;
 
   /** @param log prints a warning when a host's journal cannot be written */
-  constructor(settings: SshSettings, say = (text: string): void => console.log(text)) {
+  constructor(settings: SshSettings, log = (text: string): void => console.log(text)) {
     this.#settings = settings;
     this.#routes = new SshRoutes(settings);
-    this.#say = say;
+    this.#log = log;
   }
 
   /** Sets the check that runs before each command is sent. */
@@ -57,18 +57,18 @@ export class Connections {
     const key = `${target.name} ${target.address} ${JSON.stringify(target.logIn ?? {})}`;
     const known = this.#hosts.get(key);
     if (known) return known;
-    const journal = new Journal(target.name, (name, why) => this.#tellFlaw(name, why));
+    const journal = new Journal(target.name, (name, reason) => this.#warnJournal(name, reason));
     const logIn = async () => this.#logIn(await this.#routes.to(target));
     const host = new SshHost(target, {
       name: target.name,
       open: () => this.#connection(key, logIn),
       openAside: () => this.#connection(`${key} aside`, logIn),
-      guard: (decided) => this.#guard?.(decided),
+      guard: (issuedAt) => this.#guard?.(issuedAt),
       settings,
       sent: (changes) => {
         this.stats.commands += 1;
         this.sentTo.set(target.name, (this.sentTo.get(target.name) ?? 0) + 1);
-        return changes ? commandSent(target.name) : undefined;
+        return changes ? faultAfterSend(target.name) : undefined;
       },
       journal,
     });
@@ -79,31 +79,31 @@ export class Connections {
 
   /** Fetches a host's key without logging in. `check` selects the key type. @throws NoConnection or Refusal */
   async shownKey(route: SshRoute, check: HostKeyCheck): Promise<Buffer> {
-    const shown: Buffer[] = [];
+    const presented: Buffer[] = [];
     const accepts = (key: Buffer): boolean => {
-      shown.push(key);
+      presented.push(key);
       return false;
     };
     const failure: unknown = await this.#open(route, { ...check, accepts }, { keys: [] }).catch(
       (error: unknown) => error,
     );
-    if (shown[0] === undefined) throw failure;
-    return shown[0];
+    if (presented[0] === undefined) throw failure;
+    return presented[0];
   }
 
-  #tellFlaw(host: string, why: string): void {
-    this.#flaws += 1;
-    const others = this.#flaws === mostJournalReports ? "; that of other hosts is told no more" : "";
-    if (this.#flaws <= mostJournalReports)
-      this.#say(
-        `[record] the journal of ${host} cannot be written (${why}): it has no further line of this run; the transcript on this machine has them all${others}`,
+  #warnJournal(host: string, reason: string): void {
+    this.#journalErrors += 1;
+    const others = this.#journalErrors === maxJournalWarnings ? "; that of other hosts is told no more" : "";
+    if (this.#journalErrors <= maxJournalWarnings)
+      this.#log(
+        `[record] the journal of ${host} cannot be written (${reason}): it has no further line of this run; the transcript on this machine has them all${others}`,
       );
   }
 
   /** Flushes the audit lines that are still queued for the hosts' journals. Never throws. */
   async tellJournals(): Promise<void> {
     const waiting = [...this.#journals].filter(([, journal]) => journal.isWaiting);
-    await runConcurrently(waiting, journalsAtOnce, async ([host, journal]) => {
+    await runConcurrently(waiting, journalConcurrency, async ([host, journal]) => {
       while (journal.isWaiting)
         await host
           .ask(":", { what: "writing into its journal", deadline: 20 })
@@ -133,13 +133,13 @@ export class Connections {
     const all = [...this.#connections];
     // Bastions are closed last, because the other connections go through them.
     for (const last of [false, true])
-      await Promise.all(all.filter(([key]) => isBastion(key) === last).map(([, connection]) => hangUp(connection)));
+      await Promise.all(all.filter(([key]) => isBastion(key) === last).map(([, connection]) => disconnect(connection)));
   }
 
   #connection(key: string, open: () => Promise<SshConnection>): Promise<SshConnection> {
     if (this.#closed) return Promise.reject(new NoConnection("the connections were closed"));
-    const there = this.#connections.get(key);
-    if (there) return there;
+    const existing = this.#connections.get(key);
+    if (existing) return existing;
     const connection = open().then((opened) => {
       this.stats.connections += 1;
       return opened;
@@ -160,7 +160,7 @@ export class Connections {
     return this.#open(route, await hostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
       if (!(error instanceof NoConnection) || route.ignored.length === 0) throw error;
       const ignored = `not taken over from ssh's configuration: ${route.ignored.join(", ")}`;
-      const Failure = error instanceof OtherHostKey ? OtherHostKey : NoConnection;
+      const Failure = error instanceof HostKeyMismatch ? HostKeyMismatch : NoConnection;
       throw new Failure(`${error.message} (${ignored})`, error.remedy, error);
     });
   }
@@ -173,10 +173,10 @@ export class Connections {
         throw error;
       });
     };
-    const first = route.proxyCommand === undefined ? attempt(false) : this.#fewAtOnce(() => attempt(false));
+    const first = route.proxyCommand === undefined ? attempt(false) : this.#proxyQueue(() => attempt(false));
     return first.catch((error: unknown) => {
       if (!(error instanceof OnlyGroupExchange)) throw error;
-      return this.#oneByOne(() => attempt(true));
+      return this.#slowKexQueue(() => attempt(true));
     });
   }
 
@@ -191,16 +191,16 @@ export class Connections {
   }
 }
 
-const journalsAtOnce = 20;
+const journalConcurrency = 20;
 
 /** The maximum number of hosts for which a journal write failure is reported. */
-const mostJournalReports = 5;
+const maxJournalWarnings = 5;
 
 /** The leading space keeps this map key distinct from those of hosts, whose names contain no spaces. */
 const bastionKey = ({ id }: BastionRoute): string => ` bastion ${id}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 
-async function hangUp(connection: Promise<SshConnection> | undefined): Promise<void> {
+async function disconnect(connection: Promise<SshConnection> | undefined): Promise<void> {
   const opened = await connection?.catch(() => undefined);
   await opened?.close();
 }

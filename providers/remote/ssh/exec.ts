@@ -21,24 +21,24 @@ export class StartTimeout extends Error {
 }
 
 /** Milliseconds that a command gets to clean up after SIGTERM, before its channel is closed. */
-const grace = 1000;
+const graceMs = 1000;
 
 /** @throws StartTimeout, or ssh2's error (which has a numeric `reason` if the host refused to open a channel) */
-export function startCommand(connection: SshConnection, command: string, patience: number): Promise<RunningCommand> {
+export function startCommand(connection: SshConnection, command: string, timeoutMs: number): Promise<RunningCommand> {
   return new Promise((resolve, reject) => {
-    let late = false;
+    let timedOut = false;
     const timer = setTimeout(() => {
-      late = true;
+      timedOut = true;
       reject(new StartTimeout("the host did not begin the command"));
-    }, patience);
+    }, timeoutMs);
     // ssh2 never calls back on a connection that is being closed.
-    const forget = connection.onLost((cause) => {
+    const unsubscribe = connection.onLost((cause) => {
       clearTimeout(timer);
       reject(cause);
     });
     connection.client.exec(command, (error, channel) => {
       clearTimeout(timer);
-      forget();
+      unsubscribe();
       if (error) {
         reject(error);
         return;
@@ -46,7 +46,7 @@ export function startCommand(connection: SshConnection, command: string, patienc
       channel.on("error", () => undefined);
       channel.stderr.on("error", () => undefined);
       const running = { channel, ended: waitForEnd(connection, channel) };
-      if (late) void stopCommand(running);
+      if (timedOut) void stopCommand(running);
       else resolve(running);
     });
   });
@@ -68,7 +68,7 @@ export function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
       channel.signal("KILL");
       channel.close();
       resolve();
-    }, grace);
+    }, graceMs);
     void ended.then(() => {
       clearTimeout(timer);
       resolve();
@@ -87,9 +87,9 @@ function waitForEnd(connection: SshConnection, channel: ClientChannel): Promise<
     channel.once("exit", (code: number | null, signal?: string) => {
       ending = signal === undefined ? { code } : { code, signal };
     });
-    const forget = connection.onLost((lost) => resolve({ code: null, lost }));
+    const unsubscribe = connection.onLost((lost) => resolve({ code: null, lost }));
     channel.once("close", () => {
-      forget();
+      unsubscribe();
       // ssh2 closes every channel when the connection breaks. The output may then be incomplete despite an exit code.
       resolve(connection.lost === undefined ? ending : { code: null, lost: connection.lost });
     });

@@ -33,7 +33,7 @@ export interface HostKeyCheck {
   readonly types: readonly string[];
 }
 
-const algorithmsOf: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = {
+const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = {
   "ssh-ed25519": ["ssh-ed25519"],
   "ecdsa-sha2-nistp256": ["ecdsa-sha2-nistp256"],
   "ecdsa-sha2-nistp384": ["ecdsa-sha2-nistp384"],
@@ -48,27 +48,27 @@ export async function hostKeyCheck({
   port,
   orWithoutPort = false,
 }: HostKeyLookup): Promise<HostKeyCheck> {
-  const read: { file: string; text: string }[] = [];
-  const flaws: string[] = [];
+  const contents: { file: string; text: string }[] = [];
+  const errors: string[] = [];
   for (const file of files.map(expandHome))
     await readFile(file, "utf8").then(
-      (text) => read.push({ file, text }),
-      (cause: unknown) => flaws.push(`${file} cannot be read (${errorCode(cause)})`),
+      (text) => contents.push({ file, text }),
+      (cause: unknown) => errors.push(`${file} cannot be read (${errorCode(cause)})`),
     );
   const all = (orWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((at) =>
-    read.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, at) })),
+    contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, at) })),
   );
-  const deciding = all.find(({ known }) => known.types.length > 0) ?? all[0];
-  if (deciding === undefined)
-    throw new Refusal("known-hosts", `ssh.knownHosts: ${flaws[0] ?? ""}; host keys are always verified`);
+  const selected = all.find(({ known }) => known.types.length > 0) ?? all[0];
+  if (selected === undefined)
+    throw new Refusal("known-hosts", `ssh.knownHosts: ${errors[0] ?? ""}; host keys are always verified`);
   let refused: ReturnType<HostKeyCheck["refused"]>;
   return {
-    file: deciding.file,
-    keys: deciding.known.keys,
-    algorithms: deciding.known.types.flatMap((type) => algorithmsOf[type] ?? []),
-    types: deciding.known.types,
+    file: selected.file,
+    keys: selected.known.keys,
+    algorithms: selected.known.types.flatMap((type) => algorithmsByType[type] ?? []),
+    types: selected.known.types,
     accepts(key) {
-      const { file, known } = all.find((each) => each.known.accepts(key) === "revoked") ?? deciding;
+      const { file, known } = all.find((each) => each.known.accepts(key) === "revoked") ?? selected;
       const verdict = known.accepts(key);
       refused =
         verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };
@@ -78,7 +78,7 @@ export async function hostKeyCheck({
   };
 }
 
-interface ShownHostKey {
+interface PresentedHostKey {
   readonly file: string;
   readonly known: KnownKeys;
   readonly key: Buffer;
@@ -88,7 +88,7 @@ interface ShownHostKey {
 
 function hostKeyRefusal(
   verdict: "unknown" | "mismatch" | "revoked",
-  s: ShownHostKey,
+  s: PresentedHostKey,
 ): { seen: string; remedy: string } {
   const shown = `it showed ${keyType(s.key) ?? "a key"} ${keyFingerprint(s.key)}`;
   const entry = s.port === 22 ? (s.names[0] ?? "") : `[${s.names[0] ?? ""}]:${String(s.port)}`;
@@ -111,9 +111,9 @@ function hostKeyRefusal(
         remedy: `this may be another machine; ${compare}; only then replace the entry of ${entry}`,
       };
     case "unknown": {
-      const authority = s.known.onlyAuthority ? " (only an @cert-authority, which is not supported)" : "";
+      const caNote = s.known.onlyAuthority ? " (only an @cert-authority, which is not supported)" : "";
       return {
-        seen: `${s.file} has no key for ${s.names.join(" or ")} at port ${String(s.port)}${authority} (${shown})${owner === undefined ? "" : `, but the same key in ${escapeControls(owner)}`}`,
+        seen: `${s.file} has no key for ${s.names.join(" or ")} at port ${String(s.port)}${caNote} (${shown})${owner === undefined ? "" : `, but the same key in ${escapeControls(owner)}`}`,
         remedy: `${owner === undefined ? "" : "if that is another host, correct the address; else "}${compare}, then add it to the file under the name ${entry}`,
       };
     }

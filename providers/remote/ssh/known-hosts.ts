@@ -36,7 +36,7 @@ export interface KnownKeys {
  * @param port for any port other than 22, the names are looked up only as `[name]:port`
  */
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
-  const { entries, authorities } = parseOnce(text);
+  const { entries, authorities } = parseCached(text);
   const wanted = [...new Set(names.map((n) => lookupName(n, port)))];
   const byName = wanted.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
   const keys = byName.map((entries) => entries.filter((entry) => !entry.revoked));
@@ -55,8 +55,8 @@ export function findKnownKeys(text: string, names: readonly string[], port: numb
       if (revoked.some((entry) => entry.key.equals(key))) return "revoked";
       if (all.length === 0) return "unknown";
       const type = keyType(key);
-      const deciding = keys.find((entries) => entries.some((entry) => entry.type === type)) ?? [];
-      return deciding.some((entry) => entry.key.equals(key)) ? "match" : "mismatch";
+      const selected = keys.find((entries) => entries.some((entry) => entry.type === type)) ?? [];
+      return selected.some((entry) => entry.key.equals(key)) ? "match" : "mismatch";
     },
   };
 }
@@ -74,7 +74,7 @@ export function lookupName(name: string, port: number): string {
 }
 
 /** The result is cached, because every host is looked up in the same few files. */
-const parseOnce = memoizeRecent(4, parse);
+const parseCached = memoizeRecent(4, parse);
 
 function parse(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
   const entries: KnownHostsLine[] = [];
@@ -98,9 +98,9 @@ function parse(text: string): { entries: KnownHostsLine[]; authorities: string[]
 function matchesHost(hosts: string, name: string): boolean {
   if (hosts.startsWith("|")) return matchesHash(hosts, name);
   const patterns = hosts.split(",");
-  const hit = (pattern: string) =>
-    /[*?]/.test(pattern) ? wildcard(pattern).test(name) : pattern.toLowerCase() === name;
-  return !patterns.some((p) => p.startsWith("!") && hit(p.slice(1))) && patterns.some((p) => p !== "" && hit(p));
+  const match = (pattern: string) =>
+    /[*?]/.test(pattern) ? wildcardToRegExp(pattern).test(name) : pattern.toLowerCase() === name;
+  return !patterns.some((p) => p.startsWith("!") && match(p.slice(1))) && patterns.some((p) => p !== "" && match(p));
 }
 
 function matchesHash(hosts: string, name: string): boolean {
@@ -109,7 +109,7 @@ function matchesHash(hosts: string, name: string): boolean {
   return createHmac("sha1", Buffer.from(salt, "base64")).update(name).digest().equals(Buffer.from(hash, "base64"));
 }
 
-function wildcard(pattern: string): RegExp {
+function wildcardToRegExp(pattern: string): RegExp {
   const source = pattern.toLowerCase().replace(/[.+^${}()|[\]\\]/g, "\\$&");
   return new RegExp(`^${source.replaceAll("*", ".*").replaceAll("?", ".")}$`, "s");
 }

@@ -10,7 +10,7 @@ import { type RunningCommand, isChannelRefused, startCommand } from "./exec.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 
 /** The ASCII record separator, which no login banner starts with. */
-const mark = "\x1e";
+const marker = "\x1e";
 
 export const printMarkShell = "printf '\\036'; ";
 
@@ -26,11 +26,11 @@ export async function collectMarkedOutput(
 ): Promise<CollectedOutput> {
   const output = await collectOutput(running, { ...options, limit: options.limit + 1 });
   if (output.stdout.length === 0) return output;
-  if (output.stdout.toString("latin1", 0, 1) === mark) {
+  if (output.stdout.toString("latin1", 0, 1) === marker) {
     connection.isLoginQuiet = true;
     return { ...output, stdout: output.stdout.subarray(1) };
   }
-  const [first = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(mark, "\n").split("\n");
+  const [first = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(marker, "\n").split("\n");
   throw new NoConnection(
     `the log-in shell there prints something before any command has run: ${escapeControls(first)}`,
     "make its rc file (~/.bashrc, /etc/bashrc, /etc/profile.d) silent where the shell is not interactive, or remove the forced command",

@@ -25,14 +25,14 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
   let size = 0;
   let cut: "deadline" | "limit" | undefined;
   const stopped = deferred<CommandEnding>();
-  const cutOff = (why: "deadline" | "limit") => {
-    cut ??= why;
+  const abort = (reason: "deadline" | "limit") => {
+    cut ??= reason;
     void stopCommand(running).then(() => stopped.resolve({ code: null }));
   };
   const keep = (into: Buffer[]) => (chunk: Buffer) => {
     if (cut === "limit") return;
     size += chunk.length;
-    if (size > options.limit) cutOff("limit");
+    if (size > options.limit) abort("limit");
     else into.push(chunk);
   };
   channel.on("data", keep(stdout));
@@ -48,7 +48,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
     source.pipe(channel);
     void ended.then(() => source.destroy());
   } else if (options.stdin !== undefined) channel.end(options.stdin);
-  const timer = setTimeout(() => cutOff("deadline"), options.deadline);
+  const timer = setTimeout(() => abort("deadline"), options.deadline);
   // sshd ignores requests to close the channel until the command has exited, so do not wait only for `ended`.
   const end = await Promise.race([ended, stopped.promise]);
   clearTimeout(timer);
@@ -62,7 +62,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
 }
 
 /** The reason why a stream was aborted. */
-export type Stall = "deadline" | "idle" | "reader";
+export type StallReason = "deadline" | "idle" | "reader";
 
 /**
  * Streams a command's output with back-pressure. If the `deadline` or `idle` timeout (in milliseconds) expires, or the
@@ -71,44 +71,44 @@ export type Stall = "deadline" | "idle" | "reader";
 export function watchOutput(
   running: RunningCommand,
   options: { deadline: number; idle: number },
-  stalled: (why: Stall) => void,
+  onStall: (reason: StallReason) => void,
 ): { stdout: PassThrough; stderr: () => string } {
   const { channel, ended } = running;
   const stdout = new PassThrough();
-  let over = false;
-  const giveUp = (why: Stall) => {
-    if (over) return;
-    over = true;
+  let finished = false;
+  const abort = (reason: StallReason) => {
+    if (finished) return;
+    finished = true;
     void stopCommand(running);
-    stalled(why);
+    onStall(reason);
   };
-  let quiet = 0;
+  let idleMs = 0;
   // Idle time is counted in ticks, so that time spent waiting for a slow reader does not count against the host.
-  const step = Math.max(10, Math.min(1000, options.idle / 4));
-  const pulse = setInterval(() => {
-    quiet = stdout.writableNeedDrain ? 0 : quiet + step;
-    if (quiet > options.idle) giveUp("idle");
-  }, step);
-  const timer = setTimeout(() => giveUp("deadline"), options.deadline);
-  channel.on("data", () => (quiet = 0));
-  const stderr = keepTail(channel.stderr, () => (quiet = 0));
+  const tickMs = Math.max(10, Math.min(1000, options.idle / 4));
+  const idleTimer = setInterval(() => {
+    idleMs = stdout.writableNeedDrain ? 0 : idleMs + tickMs;
+    if (idleMs > options.idle) abort("idle");
+  }, tickMs);
+  const timer = setTimeout(() => abort("deadline"), options.deadline);
+  channel.on("data", () => (idleMs = 0));
+  const stderr = keepTail(channel.stderr, () => (idleMs = 0));
   // The caller ends the stream, once it has the exit code.
   channel.pipe(stdout, { end: false });
   stdout.on("error", () => undefined);
-  stdout.once("close", () => giveUp("reader"));
+  stdout.once("close", () => abort("reader"));
   void ended.then(() => {
-    over = true;
-    clearInterval(pulse);
+    finished = true;
+    clearInterval(idleTimer);
     clearTimeout(timer);
   });
   return { stdout, stderr };
 }
 
 /** Keeps the last 64 KiB of a stream, and returns a function that reads them as text. */
-export function keepTail(stream: Readable, heard: () => void = () => undefined): () => string {
+export function keepTail(stream: Readable, onData: () => void = () => undefined): () => string {
   let kept = Buffer.alloc(0);
   stream.on("data", (chunk: Buffer) => {
-    heard();
+    onData();
     kept = Buffer.concat([kept, chunk]).subarray(-65_536);
   });
   return () => kept.toString("utf8");

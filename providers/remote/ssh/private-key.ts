@@ -13,10 +13,10 @@ export interface KeyChoice {
   readonly privateKeyPath: string | undefined;
   readonly agent: boolean | undefined;
   /** The additional keys that OpenSSH would try. Only present if the setting `ssh.config` is enabled. */
-  readonly ofSsh?: KeysOfSsh | undefined;
+  readonly ofSsh?: OpenSshKeys | undefined;
 }
 
-interface KeysOfSsh {
+interface OpenSshKeys {
   readonly files: readonly string[];
   /** The path of the agent's socket. */
   readonly socket: string | undefined;
@@ -39,14 +39,14 @@ export interface SshIdentity {
 
 /** Reads and validates the key before any connection is opened. @throws Refusal if the key cannot be used */
 export async function loadIdentity(settings: KeyChoice, passphrase: string | undefined): Promise<SshIdentity> {
-  if (settings.ofSsh !== undefined) return loadAsSsh(settings, settings.ofSsh, passphrase);
+  if (settings.ofSsh !== undefined) return loadKeys(settings, settings.ofSsh, passphrase);
   const socket = process.env["SSH_AUTH_SOCK"] ?? "";
   if (settings.agent === true && socket === "")
     throw new Refusal(
       "private-key",
       "ssh.agent is true, but no agent is running here (SSH_AUTH_SOCK is not set); start one and ssh-add the key",
     );
-  const agent = settings.agent === true ? { agent: socket, agentKeys: await keysIn(socket) } : {};
+  const agent = settings.agent === true ? { agent: socket, agentKeys: await countAgentKeys(socket) } : {};
   if (settings.privateKeyPath !== undefined)
     return { ...agent, ...(await loadKey(settings.privateKeyPath, passphrase)) };
   if (agent.agentKeys === 0)
@@ -62,7 +62,7 @@ export async function loadIdentity(settings: KeyChoice, passphrase: string | und
 }
 
 /** Loads keys as OpenSSH does: a key file that cannot be loaded is skipped, because the agent may hold that key. */
-async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string | undefined): Promise<SshIdentity> {
+async function loadKeys(choice: KeyChoice, ofSsh: OpenSshKeys, passphrase: string | undefined): Promise<SshIdentity> {
   const own = choice.privateKeyPath === undefined ? [] : [resolve(expandHome(choice.privateKeyPath))];
   const files = [...new Set([...own, ...ofSsh.files.filter((file) => existsSync(file))])];
   const loaded: SshIdentity[] = [];
@@ -73,7 +73,7 @@ async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string
       (error: unknown) => passedOver.push(messageOf(error)),
     );
   const socket = choice.agent === false ? "" : expandHome(ofSsh.socket ?? "");
-  const agentKeys = socket === "" ? 0 : await keysIn(socket).catch(() => 0);
+  const agentKeys = socket === "" ? 0 : await countAgentKeys(socket).catch(() => 0);
   if (loaded.length + agentKeys === 0) {
     const why =
       passedOver.join("; ") ||
@@ -84,7 +84,7 @@ async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string
   if (agentKeys === 0 || (ofSsh.onlyFiles && passedOver.length === 0)) return identity;
   const wanted = await Promise.all(files.map(publicKeyOf));
   const only = ofSsh.onlyFiles && !wanted.includes(undefined);
-  return { ...identity, agentKeys, agent: new ChoosingAgent(socket, wanted, only) };
+  return { ...identity, agentKeys, agent: new FilteringAgent(socket, wanted, only) };
 }
 
 async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
@@ -93,29 +93,29 @@ async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
 }
 
 /** Offers the preferred keys first, or only those, because sshd aborts the login after six rejected keys. */
-class ChoosingAgent extends ssh2.OpenSSHAgent {
-  readonly #wanted: readonly (ParsedKey | undefined)[];
+class FilteringAgent extends ssh2.OpenSSHAgent {
+  readonly #preferred: readonly (ParsedKey | undefined)[];
   readonly #only: boolean;
 
   constructor(socket: string, wanted: readonly (ParsedKey | undefined)[], only: boolean) {
     super(socket);
-    this.#wanted = wanted;
+    this.#preferred = wanted;
     this.#only = only;
   }
 
-  override getIdentities(answer: IdentityCallback<ParsedKey>): void {
+  override getIdentities(callback: IdentityCallback<ParsedKey>): void {
     super.getIdentities((error, all = []) => {
       const first = all.filter(
         (key) =>
-          "getPublicSSH" in key && this.#wanted.some((wanted) => wanted?.getPublicSSH().equals(key.getPublicSSH())),
+          "getPublicSSH" in key && this.#preferred.some((wanted) => wanted?.getPublicSSH().equals(key.getPublicSSH())),
       );
-      answer(error, this.#only ? first : [...new Set([...first, ...all])]);
+      callback(error, this.#only ? first : [...new Set([...first, ...all])]);
     });
   }
 }
 
 /** @throws Refusal if the agent does not respond */
-function keysIn(socket: string): Promise<number> {
+function countAgentKeys(socket: string): Promise<number> {
   return new Promise((resolve, reject) => {
     ssh2.createAgent(socket).getIdentities((cause, keys) => {
       if (cause)
@@ -138,23 +138,23 @@ async function loadKey(
   setting = "ssh.privateKeyPath",
 ): Promise<SshIdentity> {
   const path = expandHome(configured);
-  const privateKey = await readPrivate(path, setting);
+  const privateKey = await readKeyFile(path, setting);
   const key = ssh2.utils.parseKey(privateKey, passphrase);
   if (key instanceof Error) {
     const why = pkcs8.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
-    throw new Refusal("private-key", `${setting}: ${unusable(path, why, passphrase !== undefined)}`, { cause: key });
+    throw new Refusal("private-key", `${setting}: ${keyProblem(path, why, passphrase !== undefined)}`, { cause: key });
   }
   if (!key.isPrivateKey())
     throw new Refusal("private-key", `${setting}: ${path} holds a public key; name the private one (without .pub)`);
   const certificate = `${path}-cert.pub`;
-  const isThere = await access(certificate).then(
+  const exists = await access(certificate).then(
     () => true,
     () => false,
   );
-  return { keys: [key], ...(isThere && { certificate }) };
+  return { keys: [key], ...(exists && { certificate }) };
 }
 
-async function readPrivate(path: string, setting: string): Promise<Buffer> {
+async function readKeyFile(path: string, setting: string): Promise<Buffer> {
   try {
     const { mode } = await stat(path);
     if ((mode & 0o077) !== 0)
@@ -171,12 +171,12 @@ async function readPrivate(path: string, setting: string): Promise<Buffer> {
 
 const pkcs8 = /-----BEGIN (ENCRYPTED )?PRIVATE KEY-----/;
 
-function unusable(path: string, message: string, tried: boolean): string {
+function keyProblem(path: string, message: string, hasPassphrase: boolean): string {
   if (message === "PKCS#8")
     return `${path} is in the form PKCS#8, which cannot be used here; \`ssh-keygen -p -f ${path}\` writes the same key in OpenSSH's own form`;
   if (/no passphrase/i.test(message))
     return `${path} is encrypted and no passphrase is configured; pulumi config set --secret --path openshift-masters:ssh.sshPassphrase, or use the agent`;
-  if (tried && /integrity check|bad passphrase|bad decrypt|decrypt|malformed openssh/i.test(message))
+  if (hasPassphrase && /integrity check|bad passphrase|bad decrypt|decrypt|malformed openssh/i.test(message))
     return `${path} cannot be decrypted: sshPassphrase is wrong`;
   return `${path} is not a usable private key (${message})`;
 }

@@ -2,14 +2,14 @@
 import { spawn } from "node:child_process";
 import { Duplex } from "node:stream";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
-import { administratorsEnvironment, signalGroup } from "../machine/local-host.ts";
+import { userEnvironment, signalGroup } from "../machine/local-host.ts";
 
 /** Closing the returned stream stops the command. Errors never quote the command, as it may contain a password. */
 export function startProxyCommand(command: string): Duplex {
   const { SHELL = "" } = process.env;
   const shell = /sh$/.test(SHELL) ? SHELL : "/bin/sh";
   // The command gets its own process group, so that Ctrl-C does not break the step that is still finishing.
-  const child = spawn(shell, ["-c", `exec ${command}`], { env: administratorsEnvironment(), detached: true });
+  const child = spawn(shell, ["-c", `exec ${command}`], { env: userEnvironment(), detached: true });
   const stream = new Duplex({
     read: () => child.stdout.resume(),
     // A broken pipe is ignored here, because it is reported when the command exits.
@@ -22,14 +22,14 @@ export function startProxyCommand(command: string): Duplex {
       done(error);
     },
   });
-  let complaint = "";
-  child.stderr.on("data", (chunk: Buffer) => (complaint = (complaint + chunk.toString()).slice(-2000)));
+  let stderrTail = "";
+  child.stderr.on("data", (chunk: Buffer) => (stderrTail = (stderrTail + chunk.toString()).slice(-2000)));
   child.stdout.on("data", (chunk: Buffer) => stream.push(chunk) || child.stdout.pause());
   child.stdin.on("error", () => undefined);
   child.once("error", (error) => stream.destroy(error));
   child.once("close", (code, signal) => {
-    const words = [`its ProxyCommand ended with ${code ?? signal ?? ""}`, ...lastLines(complaint, 2)];
-    stream.destroy(new Error(escapeControls(words.join(": "))));
+    const parts = [`its ProxyCommand ended with ${code ?? signal ?? ""}`, ...lastLines(stderrTail, 2)];
+    stream.destroy(new Error(escapeControls(parts.join(": "))));
   });
   return stream.on("error", () => undefined);
 }

@@ -7,8 +7,8 @@ import { dirname, resolve } from "node:path";
 import { escapeControls, quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
-import { bastionOfProxyCommand, readJumpHost } from "./arguments.ts";
-import { ClientConfig, type ClientOptions, ignoredOptions, isAnyFollowed } from "./client-config.ts";
+import { parseProxyBastion, parseJumpHost } from "./arguments.ts";
+import { ClientConfig, type ClientOptions, ignoredOptions, hasSupportedOption } from "./client-config.ts";
 import type { HostKeyLookup } from "./host-key.ts";
 import type { KeyChoice } from "./private-key.ts";
 import { type Bastion, type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
@@ -38,11 +38,11 @@ export interface BastionRoute extends SshRoute {
 export const hopsOf = (route: SshRoute): SshRoute[] => [...(route.through ? hopsOf(route.through) : []), route];
 
 /** A longer chain of bastions is treated as a loop. */
-const mostBastions = 8;
+const maxBastions = 8;
 const noOptions: ClientOptions = new Map();
 
 /** The input for resolving one hop of a route, which is either a bastion or the target host. */
-interface HopQuestion {
+interface HopInput {
   /** The host's name in known_hosts. */
   readonly name: string;
   /** The host name that was passed to `ssh -G`. */
@@ -72,41 +72,41 @@ export class SshRoutes {
     const { sshAddress } = logIn;
     const word = sshAddress ?? name;
     const options = await (sshAddress === undefined
-      ? this.#aboutBoth(name, address, settings.user)
-      : this.#about(sshAddress, settings.user));
+      ? this.#mergedOptions(name, address, settings.user)
+      : this.#optionsFor(sshAddress, settings.user));
     const bastions = logIn.bastion === false ? [] : settings.bastion && [settings.bastion];
-    return this.#hop({ name, word, address: sshAddress ?? address, settings, options, bastions, depth: 0 });
+    return this.#resolveHop({ name, word, address: sshAddress ?? address, settings, options, bastions, depth: 0 });
   }
 
-  async #about(host: string, user: string | undefined): Promise<ClientOptions> {
+  async #optionsFor(host: string, user: string | undefined): Promise<ClientOptions> {
     return (await this.#config?.about(host, user)) ?? noOptions;
   }
 
   /** Unless the name's options define a route, merges in the address's options. Name-specific options win. */
-  async #aboutBoth(name: string, address: string, user: string | undefined): Promise<ClientOptions> {
-    const ofName = await this.#about(name, user);
+  async #mergedOptions(name: string, address: string, user: string | undefined): Promise<ClientOptions> {
+    const ofName = await this.#optionsFor(name, user);
     if (["hostname", "proxyjump", "proxycommand"].some((option) => ofName.has(option))) return ofName;
-    const ofAddress = await this.#about(address, user);
-    const ofAnyHost = await this.#about("any-host.invalid", user).catch(() => noOptions);
-    const isParticular = (option: string): boolean => ofName.get(option)?.join() !== ofAnyHost.get(option)?.join();
+    const ofAddress = await this.#optionsFor(address, user);
+    const ofAnyHost = await this.#optionsFor("any-host.invalid", user).catch(() => noOptions);
+    const isSpecific = (option: string): boolean => ofName.get(option)?.join() !== ofAnyHost.get(option)?.join();
     return new Map([
-      ...[...ofName].filter(([option]) => isParticular(option)),
-      ...[...ofAddress].filter(([option]) => !isParticular(option)),
+      ...[...ofName].filter(([option]) => isSpecific(option)),
+      ...[...ofAddress].filter(([option]) => !isSpecific(option)),
     ]);
   }
 
-  async #hop(question: HopQuestion): Promise<SshRoute> {
-    const { name, word, settings, options, depth } = question;
+  async #resolveHop(input: HopInput): Promise<SshRoute> {
+    const { name, word, settings, options, depth } = input;
     const defaults = await this.#config?.defaults();
     const option = (key: string): string | undefined => options.get(key)?.[0];
     const localUser = defaults?.get("user")?.[0] ?? "root";
     const user = settings.user ?? option("user") ?? (depth === 0 ? "root" : localUser);
-    const address = option("hostname") ?? question.address;
+    const address = option("hostname") ?? input.address;
     const port = settings.port ?? Number(option("port") ?? 22);
     const tokens = { h: address, p: String(port), r: user, n: word, u: localUser, d: homedir(), l: hostname() };
-    const bastions = question.bastions ?? bastionsInOptions(options, tokens);
+    const bastions = input.bastions ?? bastionsInOptions(options, tokens);
     const command = bastions === undefined ? option("proxycommand") : undefined;
-    const through = await this.#bastion(bastions ?? [], settings, depth + 1);
+    const through = await this.#bastionRoute(bastions ?? [], settings, depth + 1);
     const alias = option("hostkeyalias");
     const { privateKeyPath, agent, knownHosts } = settings;
     return {
@@ -122,25 +122,25 @@ export class SshRoutes {
       },
       ...(through && { through }),
       ...(command !== undefined && { proxyCommand: expandTokens(command, tokens, quote) }),
-      isConfigured: isAnyFollowed(options),
+      isConfigured: hasSupportedOption(options),
       ignored: ignoredOptions(options),
     };
   }
 
   /** Returns the route to the last bastion. By default, it uses the key of the host behind it (`nextHop`). */
-  async #bastion(all: readonly Bastion[], behind: SshSettings, depth: number): Promise<BastionRoute | undefined> {
+  async #bastionRoute(all: readonly Bastion[], nextHop: SshSettings, depth: number): Promise<BastionRoute | undefined> {
     const last = all.at(-1);
     if (last === undefined) return undefined;
     const { host, user, port, privateKeyPath } = last;
-    if (depth > mostBastions)
+    if (depth > maxBastions)
       throw new Refusal(
         "ssh-config",
         `ssh.config: the way to the bastion ${host} goes round in a circle: give the first bastion \`ProxyJump none\``,
       );
-    const settings = { ...sshSettingsFor(behind, { privateKeyPath }), user, port };
-    const options = await this.#about(host, user);
+    const settings = { ...sshSettingsFor(nextHop, { privateKeyPath }), user, port };
+    const options = await this.#optionsFor(host, user);
     const bastions = all.length > 1 ? all.slice(0, -1) : undefined;
-    const route = await this.#hop({ name: host, word: host, address: host, settings, options, bastions, depth });
+    const route = await this.#resolveHop({ name: host, word: host, address: host, settings, options, bastions, depth });
     return { ...route, id: `${route.through?.id ?? ""}${JSON.stringify(last)}` };
   }
 }
@@ -148,23 +148,23 @@ export class SshRoutes {
 /** The values of ssh's `%` tokens, such as `%h`. */
 type PercentTokens = Readonly<Record<string, string>>;
 
-const expandTokens = (text: string, tokens: PercentTokens, spell = (value: string): string => value): string =>
-  text.replace(/%(.)/g, (whole, letter: string) => spell(letter === "%" ? "%" : (tokens[letter] ?? whole)));
+const expandTokens = (text: string, tokens: PercentTokens, escape = (value: string): string => value): string =>
+  text.replace(/%(.)/g, (match, letter: string) => escape(letter === "%" ? "%" : (tokens[letter] ?? match)));
 
 const expandPathTokens = (text: string, tokens: PercentTokens): string =>
-  expandTokens(text, tokens).replace(/\$\{(\w+)\}/g, (whole, name: string) => process.env[name] ?? whole);
+  expandTokens(text, tokens).replace(/\$\{(\w+)\}/g, (match, name: string) => process.env[name] ?? match);
 
 /** Returns undefined if there is no bastion, or if the ProxyCommand has to be run as a command. */
 function bastionsInOptions(options: ClientOptions, tokens: PercentTokens): Bastion[] | undefined {
   const [jumps] = options.get("proxyjump") ?? [];
   if (jumps === undefined) {
-    const bastion = bastionOfProxyCommand(options.get("proxycommand")?.[0] ?? "");
+    const bastion = parseProxyBastion(options.get("proxycommand")?.[0] ?? "");
     return bastion && [bastion];
   }
   return expandTokens(jumps, tokens)
     .split(",")
     .map((jump) => {
-      const bastion = readJumpHost(jump);
+      const bastion = parseJumpHost(jump);
       if (bastion !== undefined) return bastion;
       throw new Refusal(
         "ssh-config",

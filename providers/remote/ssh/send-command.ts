@@ -5,7 +5,7 @@ import type { FaultKind } from "../fault-injection/faults.ts";
 import { type RemoteFailure, RemoteError } from "../host/errors.ts";
 import { type Moment, currentMoment, waitSeconds } from "../machine/clock.ts";
 import type { Journal } from "../record/journal.ts";
-import { sudoRefusal } from "./command-line.ts";
+import { parseSudoError } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type CommandEnding, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
@@ -21,7 +21,7 @@ export interface HostContext {
   /** Returns a second connection, which ordinary commands do not use. */
   readonly openAside: () => Promise<SshConnection>;
   /** Checks that a command issued at `issuedAt` may still be sent: undefined if so, else a promise that may reject. */
-  readonly guard: (decided: Moment) => Promise<void> | undefined;
+  readonly guard: (issuedAt: Moment) => Promise<void> | undefined;
   /** Called after a command was sent. In a lab, it can return a fault to simulate. */
   readonly sent: (changes: boolean) => FaultKind | undefined;
   /** The audit lines that are queued for the host's journal. */
@@ -61,7 +61,7 @@ export interface SentCommand {
 }
 
 /** A refused session is retried even if we have no other session open, as sshd may still be closing the last one. */
-const mostRetries = 10;
+const maxRetries = 10;
 const secondsBetweenRetries = 0.2;
 
 /**
@@ -71,7 +71,7 @@ const secondsBetweenRetries = 0.2;
 export async function sendCommand(context: HostContext, intent: CommandToSend): Promise<SentCommand> {
   const { settings } = context;
   const secrets = secretsOf(settings, intent.secrets);
-  const decided = currentMoment();
+  const issuedAt = currentMoment();
   const base = { host: context.name, what: intent.what, command: intent.script, secrets };
   const notConnected = (cause: unknown): never => {
     if (!(cause instanceof NoConnection)) throw cause;
@@ -89,10 +89,10 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
         await requireQuietLogin(connection);
         since = performance.now();
       }
-      await context.guard(decided)?.catch((cause: unknown) => {
-        throw new Forbidden(messageOf(cause), { cause });
+      await context.guard(issuedAt)?.catch((cause: unknown) => {
+        throw new BlockedByGuard(messageOf(cause), { cause });
       });
-      if (isLost(connection)) throw new Unsent();
+      if (isLost(connection)) throw new LostBeforeSend();
       const sent = await startCommand(connection, intent.line(isMarked ? printMarkShell : ""), intent.deadline * 1000);
       const fault = context.sent(intent.kind === "change");
       if (fault === "drop-link") void connection.break();
@@ -107,22 +107,22 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
           isMarked
             ? collectMarkedOutput(connection, running, options).catch(notConnected)
             : collectOutput(running, options),
-        failEnded: (end, output) => fail(endingInWords(end, output, settings, connection.user)),
+        failEnded: (end, output) => fail(describeEnding(end, output, settings, connection.user)),
       };
     } catch (cause) {
       const refused = isChannelRefused(cause) && !isLost(connection);
-      const again = cause instanceof Unsent || (refused && connection.narrow());
+      const retry = cause instanceof LostBeforeSend || (refused && connection.narrow());
       connection.leave();
-      if (again) continue;
+      if (retry) continue;
       if (cause instanceof NoConnection) notConnected(cause);
-      if (refused && (refusals += 1) <= mostRetries) {
+      if (refused && (refusals += 1) <= maxRetries) {
         await waitSeconds(secondsBetweenRetries);
         continue;
       }
       throw new RemoteError({
         ...base,
-        outcome: refused || cause instanceof Forbidden ? "not-done" : "unknown",
-        seen: notBegunInWords(cause),
+        outcome: refused || cause instanceof BlockedByGuard ? "not-done" : "unknown",
+        seen: describeStartFailure(cause),
         took: took(),
         cause,
       });
@@ -137,17 +137,17 @@ const withLostAnswer = (running: RunningCommand): RunningCommand => ({
 });
 
 /** The guard did not allow the command to be sent. */
-class Forbidden extends Error {}
+class BlockedByGuard extends Error {}
 
 /** The connection was lost while the command was waiting for a free channel. */
-class Unsent extends Error {}
+class LostBeforeSend extends Error {}
 
 /** This is a function because TypeScript would otherwise assume that `lost` cannot change across an `await`. */
 function isLost(connection: SshConnection): boolean {
   return connection.lost !== undefined;
 }
 
-function endingInWords(
+function describeEnding(
   end: CommandEnding,
   output: string,
   settings: SshSettings,
@@ -155,7 +155,7 @@ function endingInWords(
 ): Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause"> {
   if (end.lost)
     return { outcome: "unknown", seen: `the connection was lost (${end.lost.message})`, output, cause: end.lost };
-  const sudo = settings.become && end.code !== 0 ? sudoRefusal(output, user) : undefined;
+  const sudo = settings.become && end.code !== 0 ? parseSudoError(output, user) : undefined;
   if (sudo) return { outcome: "not-done", exit: end.code, output, ...sudo };
   if (end.code !== null) return { outcome: "failed", seen: `exit ${end.code}`, exit: end.code, output };
   return {
@@ -165,8 +165,8 @@ function endingInWords(
   };
 }
 
-function notBegunInWords(cause: unknown): string {
-  if (cause instanceof Forbidden) return cause.message;
+function describeStartFailure(cause: unknown): string {
+  if (cause instanceof BlockedByGuard) return cause.message;
   if (cause instanceof StartTimeout) return "the host did not begin the command in time";
   return cause instanceof Error ? `the command could not be sent (${cause.message})` : String(cause);
 }

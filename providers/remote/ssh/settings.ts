@@ -30,8 +30,8 @@ export type HostLogIn = Omit<LogInSettings, "bastion"> & { readonly bastion?: Ba
 
 /** Merges a host's own login settings into the common settings. */
 export function sshSettingsFor(common: SshSettings, logIn: HostLogIn = {}): SshSettings {
-  const { agent, bastion: usual, ...rest } = common;
-  const bastion = logIn.bastion ?? usual;
+  const { agent, bastion: commonBastion, ...rest } = common;
+  const bastion = logIn.bastion ?? commonBastion;
   return {
     ...rest,
     user: logIn.user ?? common.user,

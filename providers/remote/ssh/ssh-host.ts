@@ -16,10 +16,10 @@ import {
 import { withTiming } from "../machine/timings.ts";
 import { type CarriedLines, noLines } from "../record/journal.ts";
 import { recordBeginning, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
-import { sshCommandLine, sudoRefusal, type Wrapping } from "./command-line.ts";
+import { sshCommandLine, parseSudoError, type WrapOptions } from "./command-line.ts";
 import { deferred } from "./deferred.ts";
 import { stopCommand } from "./exec.ts";
-import { readFirstLine, keepTail, watchOutput, type Stall } from "./output.ts";
+import { readFirstLine, keepTail, watchOutput, type StallReason } from "./output.ts";
 import { sendCommand, type CommandKind, type SentCommand, type HostContext, secretsOf } from "./send-command.ts";
 import type { SshTarget } from "./settings.ts";
 
@@ -39,7 +39,7 @@ export class SshHost implements RemoteHost {
   }
 
   run(script: string, options: CommandOptions): Promise<CommandResult> {
-    return recordCommand(this.#sent(script, options), () =>
+    return recordCommand(this.#recordable(script, options), () =>
       withTiming("command", `${this.name}: ${options.what}`, () =>
         this.#send(...withCommandFault(this.name, script, options), "change"),
       ),
@@ -48,36 +48,36 @@ export class SshHost implements RemoteHost {
 
   async #send(script: string, options: CommandOptions, kind: "query" | "change"): Promise<CommandResult> {
     const wrapping = { deadline: options.deadline, stdin: options.stdin !== undefined };
-    const begun = await this.#begin(kind, script, options, wrapping);
+    const call = await this.#begin(kind, script, options, wrapping);
     const limit = options.limit ?? defaultOutputLimit;
-    const left = begun.since + options.deadline * 1000 - performance.now();
-    const got = await begun.collect({ stdin: options.stdin, deadline: left, limit });
-    const took = performance.now() - begun.since;
-    const stderr = begun.carried.heard(got.stderr.toString("utf8"));
-    const output = outputOf(got.stdout, stderr);
-    if (got.cut === "limit")
-      throw begun.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
+    const remaining = call.since + options.deadline * 1000 - performance.now();
+    const result = await call.collect({ stdin: options.stdin, deadline: remaining, limit });
+    const took = performance.now() - call.since;
+    const stderr = call.carried.heard(result.stderr.toString("utf8"));
+    const output = failureOutput(result.stdout, stderr);
+    if (result.cut === "limit")
+      throw call.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
     // The host's own `timeout` can fire slightly before our timer.
-    if (got.cut === "deadline" || (got.code !== 0 && !got.lost && took >= options.deadline * 1000))
-      throw begun.fail({
+    if (result.cut === "deadline" || (result.code !== 0 && !result.lost && took >= options.deadline * 1000))
+      throw call.fail({
         outcome: "unknown",
         seen: `not finished within ${options.deadline} s, so it was ended`,
         output,
       });
-    if (got.unfed !== undefined)
-      throw begun.fail({
+    if (result.unfed !== undefined)
+      throw call.fail({
         outcome: "unknown",
-        seen: `what was to be sent to it could not be read here (${got.unfed.message}), so it was ended`,
+        seen: `what was to be sent to it could not be read here (${result.unfed.message}), so it was ended`,
         output,
-        cause: got.unfed,
+        cause: result.unfed,
       });
-    if (got.code === null || this.#stoppedBySudo(got.code, stderr) || !isAcceptedExit(got.code, options.ok))
-      throw begun.failEnded(got, output);
-    return { code: got.code, stdout: got.stdout.toString("utf8"), bytes: got.stdout, stderr, took };
+    if (result.code === null || this.#refusedBySudo(result.code, stderr) || !isAcceptedExit(result.code, options.ok))
+      throw call.failEnded(result, output);
+    return { code: result.code, stdout: result.stdout.toString("utf8"), bytes: result.stdout, stderr, took };
   }
 
   async stream(script: string, options: StreamOptions): ReturnType<RemoteHost["stream"]> {
-    const ended = recordBeginning(this.#sent(script, options));
+    const ended = recordBeginning(this.#recordable(script, options));
     try {
       const streaming = await this.#stream(script, options);
       streaming.done.then(
@@ -93,23 +93,23 @@ export class SshHost implements RemoteHost {
 
   async #stream(original: string, wanted: StreamOptions): ReturnType<RemoteHost["stream"]> {
     const [script, options] = withCommandFault(this.name, original, wanted);
-    const begun = await this.#begin("change", script, options, { deadline: options.deadline, stdin: false });
-    const seen: Record<Stall, string> = {
+    const call = await this.#begin("change", script, options, { deadline: options.deadline, stdin: false });
+    const seen: Record<StallReason, string> = {
       deadline: `not finished within ${options.deadline} s, so it was ended`,
       idle: `no byte for ${options.idle} s, so it was ended`,
       reader: "nobody read on, so it was ended",
     };
     const stalled = deferred<never>();
     const limits = { deadline: options.deadline * 1000, idle: options.idle * 1000 };
-    const { stdout, stderr: heard } = watchOutput(begun.running, limits, (why) =>
-      stalled.reject(begun.fail({ outcome: "unknown", seen: seen[why], output: stderr() })),
+    const { stdout, stderr: rawStderr } = watchOutput(call.running, limits, (reason) =>
+      stalled.reject(call.fail({ outcome: "unknown", seen: seen[reason], output: stderr() })),
     );
-    const stderr = () => begun.carried.heard(heard());
-    const finished = begun.running.ended.then((end) => {
-      if (end.code === null || this.#stoppedBySudo(end.code, stderr())) throw begun.failEnded(end, stderr());
+    const stderr = () => call.carried.heard(rawStderr());
+    const finished = call.running.ended.then((end) => {
+      if (end.code === null || this.#refusedBySudo(end.code, stderr())) throw call.failEnded(end, stderr());
       // As in `run`, the host's own `timeout` can fire slightly before our timer.
-      if (end.code !== 0 && performance.now() - begun.since >= options.deadline * 1000)
-        throw begun.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
+      if (end.code !== 0 && performance.now() - call.since >= options.deadline * 1000)
+        throw call.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
       return { code: end.code, stderr: stderr() };
     });
     const done = Promise.race([finished, stalled.promise]);
@@ -122,23 +122,23 @@ export class SshHost implements RemoteHost {
 
   async hold(script: string, options: HoldOptions): Promise<HeldCommand> {
     // Use a separate connection. With `MaxSessions 1`, this command would otherwise block all other commands.
-    const aside = { ...this.#context, open: this.#context.openAside };
-    const begun = await this.#begin("hold", script, options, { stdin: true }, noLines, aside);
-    const { channel, ended } = begun.running;
+    const dedicated = { ...this.#context, open: this.#context.openAside };
+    const call = await this.#begin("hold", script, options, { stdin: true }, noLines, dedicated);
+    const { channel, ended } = call.running;
     const stderr = keepTail(channel.stderr);
-    const late = deferred<"late">();
-    const timer = setTimeout(() => late.resolve("late"), options.deadline * 1000);
-    const line = await Promise.race([readFirstLine(channel), late.promise, ended.then((end) => ({ end }))]);
+    const timeout = deferred<"late">();
+    const timer = setTimeout(() => timeout.resolve("late"), options.deadline * 1000);
+    const line = await Promise.race([readFirstLine(channel), timeout.promise, ended.then((end) => ({ end }))]);
     clearTimeout(timer);
-    if (typeof line === "object" && "end" in line) throw begun.failEnded(line.end, stderr());
+    if (typeof line === "object" && "end" in line) throw call.failEnded(line.end, stderr());
     if (line === "late" || line === undefined) {
-      void stopCommand(begun.running);
+      void stopCommand(call.running);
       channel.end();
       const seen =
         line === "late" ? `no answer within ${options.deadline} s, so it was ended` : "64 KiB without an end of line";
-      throw begun.fail({ outcome: "unknown", seen, output: stderr() });
+      throw call.fail({ outcome: "unknown", seen, output: stderr() });
     }
-    return { line: line.text, ask: askOverChannel(channel), ...releaseAndLoss(begun, stderr) };
+    return { line: line.text, ask: askOverChannel(channel), ...releaseAndLoss(call, stderr) };
   }
 
   /** Sends a script. The same command first writes any audit lines that are queued for the host's journal. */
@@ -146,7 +146,7 @@ export class SshHost implements RemoteHost {
     kind: CommandKind,
     script: string,
     options: { what: string; deadline: number; secrets?: readonly string[] },
-    wrapping: Omit<Wrapping, "become">,
+    wrapping: Omit<WrapOptions, "become">,
     carried = this.#context.journal.take(),
     context = this.#context,
   ): Promise<SentCommand & { carried: CarriedLines }> {
@@ -154,25 +154,25 @@ export class SshHost implements RemoteHost {
     const line = (prefix: string): string => sshCommandLine(prefix + carried.script + script, { become, ...wrapping });
     const { what, deadline, secrets } = options;
     const intent = { kind, what, script, line, deadline, secrets };
-    const begun = await sendCommand(context, intent).catch((error: unknown) => {
+    const call = await sendCommand(context, intent).catch((error: unknown) => {
       if (error instanceof RemoteError && error.outcome === "not-done") carried.back();
       throw error;
     });
-    return { ...begun, carried };
+    return { ...call, carried };
   }
 
-  #sent(script: string, options: Omit<RecordableCommand, "host" | "journal" | "script">): RecordableCommand {
+  #recordable(script: string, options: Omit<RecordableCommand, "host" | "journal" | "script">): RecordableCommand {
     const secrets = secretsOf(this.#context.settings, options.secrets);
     return { host: this.name, journal: this.#context.journal, script, what: options.what, secrets };
   }
 
-  #stoppedBySudo(code: number, stderr: string): boolean {
-    return this.#context.settings.become && code !== 0 && sudoRefusal(stderr, "") !== undefined;
+  #refusedBySudo(code: number, stderr: string): boolean {
+    return this.#context.settings.become && code !== 0 && parseSudoError(stderr, "") !== undefined;
   }
 }
 
 /** Returns the output to show for a failed command: stderr, or the end of stdout if stderr is empty. */
-function outputOf(stdout: Buffer, stderr: string): string {
+function failureOutput(stdout: Buffer, stderr: string): string {
   if (stderr.trim() !== "") return stderr;
   // Probes print whole files as base64, and those files can contain secrets.
   return stdout.toString("utf8", Math.max(0, stdout.length - 65_536)).replace(/^[A-Za-z\d+/=]{100,}$/gm, "(encoded)");
@@ -180,30 +180,30 @@ function outputOf(stdout: Buffer, stderr: string): string {
 
 /** Pairs requests with responses: each line of output answers the oldest pending request. */
 function askOverChannel(channel: ClientChannel): HeldCommand["ask"] {
-  const open: (() => void)[] = [];
+  const pending: (() => void)[] = [];
   channel.on("data", (chunk: Buffer) => {
-    for (const byte of chunk) if (byte === 10) open.shift()?.();
+    for (const byte of chunk) if (byte === 10) pending.shift()?.();
   });
   return (text) =>
     new Promise((resolve) => {
-      open.push(resolve);
+      pending.push(resolve);
       channel.write(text);
     });
 }
 
-function releaseAndLoss(begun: SentCommand, stderr: () => string): Pick<HeldCommand, "lost" | "release"> {
-  const { channel, ended } = begun.running;
+function releaseAndLoss(call: SentCommand, stderr: () => string): Pick<HeldCommand, "lost" | "release"> {
+  const { channel, ended } = call.running;
   let released = false;
   const lost = deferred<RemoteError>();
   void ended.then((end) => {
-    if (!released) lost.resolve(begun.failEnded(end, stderr()));
+    if (!released) lost.resolve(call.failEnded(end, stderr()));
   });
   const release = () => {
     if (released) return;
     released = true;
     channel.end();
-    const hurry = setTimeout(() => channel.close(), 1000);
-    void ended.then(() => clearTimeout(hurry));
+    const forceClose = setTimeout(() => channel.close(), 1000);
+    void ended.then(() => clearTimeout(forceClose));
   };
   return { lost: lost.promise, release };
 }

@@ -1,7 +1,7 @@
 /** Edits and commits the inventory, and moves a host's variables aside or back, on this machine or a remote one. */
 import { homedir } from "node:os";
 import { posix } from "node:path";
-import { placeOfHostVars } from "../../cluster/inventory/facts.ts";
+import { originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { commitScript } from "../../cluster/inventory/git.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, keptCopyPath } from "../../engine/lifecycle/step-context.ts";
@@ -56,7 +56,7 @@ mv -T -- ${path} ${to} && [ ! -e ${path} ] && { [ -e ${to} ] || [ -L ${to} ]; }`
 /** Moves a host's variables back into `host_vars`. It never overwrites existing variables. */
 export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
   for (const path of step.paths) {
-    const to = placeOfHostVars(path);
+    const to = originalHostVarsPath(path);
     const script = sh`if [ -e ${to} ] || [ -L ${to} ]; then echo ${to} is there already >&2; exit 1; fi
 mv -T -- ${path} ${to} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
     await inventoryMachine(context, step).run(script, { what: `moving ${path} back`, deadline: 30 });

@@ -1,5 +1,5 @@
 /** Collects the inventory's git status, and checks the planned edit with `ansible-inventory`. */
-import { leavingIdentities, namesOfLeaving } from "../../actions/inventory/leaving.ts";
+import { leavingIdentities, allInventoryNames } from "../../actions/inventory/leaving.ts";
 import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
 import { compareInAnsible } from "../../cluster/inventory/collect.ts";
 import { type InventoryFacts, editableFiles, inventoryFiles } from "../../cluster/inventory/facts.ts";
@@ -10,7 +10,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { leavingNamesIn } from "../../formats/inventory/edit.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
-import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
+import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
@@ -21,18 +21,18 @@ import { planRemoval } from "./plan.ts";
 import { withTexts } from "./returning.ts";
 
 /** Caches Ansible's output for each run, by the hash of its input, because Ansible takes seconds to start. */
-const answersOfRun = new WeakMap<FactSource, Map<string, string>>();
+const outputCacheByRun = new WeakMap<FactSource, Map<string, string>>();
 
 /** Collects `World.ansible` if the inventory is going to be edited. Never throws. */
 export async function collectAnsibleCheck(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { host, address } = change.settings.inventory;
   const machine = host === undefined ? thisMachine : session.host(host, address ?? host);
-  const known = answersOfRun.get(session) ?? new Map<string, string>();
-  answersOfRun.set(session, known);
-  return askAnsibleOn(machine, world, change, known, session.driver.probes);
+  const known = outputCacheByRun.get(session) ?? new Map<string, string>();
+  outputCacheByRun.set(session, known);
+  return checkEditsWithAnsible(machine, world, change, known, session.driver.probes);
 }
 
-export async function askAnsibleOn(
+export async function checkEditsWithAnsible(
   machine: ScriptRunner,
   world: World,
   change: Change,
@@ -50,34 +50,40 @@ export async function askAnsibleOn(
   try {
     const ownChanges = findOwnChanges(inventory, world, change);
     const removals = planRemoval(inventory, world, change, ownChanges).edits;
-    const out =
-      removals.length === 0 ? undefined : await compare(inventory, removals, hostsTakenOut(inventory, change));
-    if (out !== undefined && "difference" in out) return { ansible: out };
+    const removalResult =
+      removals.length === 0 ? undefined : await compare(inventory, removals, expectedRemovals(inventory, change));
+    if (removalResult !== undefined && "difference" in removalResult) return { ansible: removalResult };
     const { edits } = planReturnAfter(removals, { inventory, world, change }, ownChanges);
-    if (edits[0] === undefined) return out === undefined ? {} : { ansible: out };
+    if (edits[0] === undefined) return removalResult === undefined ? {} : { ansible: removalResult };
     // The return is compared with the inventory after the removal, so it is clear which edit caused a difference.
     const { back } = edits[0];
-    const between = { ...inventory, texts: withTexts(inventory.texts, removals) };
-    const then = withTexts(between.texts, edits).read();
-    const names = new Set(back.flatMap((name) => [...namesInInventory(then, identityOf(name, change))]));
-    const answer = await compare(between, edits, { names, back: true });
-    return { ansible: { ...("agrees" in answer ? (out ?? answer) : answer), back, ...(out && { alsoOut: true }) } };
+    const afterRemoval = { ...inventory, texts: withTexts(inventory.texts, removals) };
+    const restored = withTexts(afterRemoval.texts, edits).read();
+    const names = new Set(back.flatMap((name) => [...namesInInventory(restored, identityOf(name, change))]));
+    const answer = await compare(afterRemoval, edits, { names, back: true });
+    return {
+      ansible: {
+        ...("agrees" in answer ? (removalResult ?? answer) : answer),
+        back,
+        ...(removalResult && { alsoOut: true }),
+      },
+    };
   } catch (error) {
     return { ansible: { unanswered: messageOf(error) } };
   }
 }
 
-function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts {
+function expectedRemovals(inventory: InventoryFacts, change: Change): ExpectedHosts {
   const hosts = leavingIdentities(change);
-  const onlyEtcd = namesOfLeaving(
+  const onlyEtcd = allInventoryNames(
     inventory,
     hosts.filter((host) => host.onlyEtcd),
   );
   const all = inventory.texts.read();
   const keeps = new Map(
-    [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsKeptWith(all.resolved, kept)]),
+    [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsToKeep(all.resolved, kept)]),
   );
-  return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keeps, back: false };
+  return { names: allInventoryNames(inventory, hosts), onlyEtcd, keeps, back: false };
 }
 
 /** Adds the git status to a local inventory. Also reads its kept copies if there are uncommitted changes. */
@@ -88,7 +94,7 @@ export async function collectGitStatus(
 ): Promise<Partial<World>> {
   if (!isReachable(inventory) || change.settings.inventory.host !== undefined) return {};
   const known = await probes.git(inventory);
-  const isRead =
+  const needsNoCopies =
     inventoryFiles(known).some(({ former }) => former !== undefined) || !hasUncommittedFiles(known, change);
-  return { inventory: isRead ? known : await probes.inventoryCopies(thisMachine, known) };
+  return { inventory: needsNoCopies ? known : await probes.inventoryCopies(thisMachine, known) };
 }

@@ -1,7 +1,7 @@
 /** Finds the edits that an earlier run made and did not commit, by replaying them on the committed files. */
 import {
-  authorityHolders,
-  firstsWithout,
+  caHoldersByGroup,
+  holdersToPutFirst,
   holdersAfterReturn,
   leavingIdentities,
 } from "../../actions/inventory/leaving.ts";
@@ -27,7 +27,7 @@ import {
   namesInInventory,
 } from "../../formats/inventory/files.ts";
 import { declarationsOfName } from "../../formats/inventory/model/host-names.ts";
-import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
+import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type InventoryFileTexts, restoreMasters, withTexts } from "./returning.ts";
@@ -54,7 +54,7 @@ export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): 
   change.settings.inventory.commit && inventoryFiles(inventory).some(isUncommitted);
 
 /** Returns the Change with all hosts that were retired earlier added to its leaving hosts. */
-export function withEarlierLeaving(change: Change): Change {
+export function withPastDepartures(change: Change): Change {
   const nodes = asNodes(addressesOf(retiredNodeBindings(change)));
   const leaving = {
     ...removedMembers(change),
@@ -69,7 +69,7 @@ export function withEarlierLeaving(change: Change): Change {
 /** Checks whether the host is still listed in a group that it has to leave. */
 function isListed(all: Inventories, host: LeavingIdentity): boolean {
   if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
-  const kept = groupsKeptWith(all.resolved, host.keeps ?? []);
+  const kept = groupsToKeep(all.resolved, host.keeps ?? []);
   return [...namesInInventory(all, host)].some((name) =>
     declarationsOfName(all.inventory, name).some(({ group }) => !kept.has(group)),
   );
@@ -92,29 +92,29 @@ const changesOf = (files: readonly NamedText[], hosts: (path: string) => EditedH
 
 function replayRemovals(inventory: InventoryFacts, world: World, change: Change): Replay[] {
   const before = committedTexts(inventory);
-  const ever = withEarlierLeaving(change);
+  const withPast = withPastDepartures(change);
   const isGone = (host: LeavingIdentity): boolean => !isListed(inventory.texts.read(), host);
-  const listed = leavingIdentities(ever).filter(
+  const listed = leavingIdentities(withPast).filter(
     (host) => isListed(before.read(), host) && (isLeaving(host.name, change) || isGone(host)),
   );
   return finishedOrAll(listed, isGone).flatMap((hosts) => {
     const out = hosts.map(({ name }) => name);
-    const firsts = firstsWithout(out, ever, authorityHolders(world, change));
+    const firsts = holdersToPutFirst(out, withPast, caHoldersByGroup(world, change));
     const edits = out.length === 0 ? [] : undefinedIfRefused(() => before.edited(hosts, firsts).edits);
     return edits ? [{ texts: withTexts(before, edits), changes: changesOf(edits, () => ({ out, back: [] })) }] : [];
   });
 }
 
 function replayReturns({ texts, changes }: Replay, inventory: InventoryFacts, world: World, change: Change): Replay[] {
-  const still = missingEntries(inventory.texts, change);
+  const stillMissing = missingEntries(inventory.texts, change);
   const entries = finishedOrAll(
     missingEntries(texts, change),
-    ({ name, group }) => !still.some((entry) => entry.name === name && entry.group === group),
+    ({ name, group }) => !stillMissing.some((entry) => entry.name === name && entry.group === group),
   );
   return entries
-    .filter((some) => some.length > 0)
-    .map((some) => {
-      const { files, entries: done } = restoreMasters(texts, some, change, holdersAfterReturn(world, change));
+    .filter((subset) => subset.length > 0)
+    .map((subset) => {
+      const { files, entries: done } = restoreMasters(texts, subset, change, holdersAfterReturn(world, change));
       const hosts = (path: string): EditedHosts => ({ out: changes.get(path)?.out ?? [], back: namesOfEntries(done) });
       return { texts: withTexts(texts, files), changes: changesOf(files, hosts) };
     });
@@ -128,9 +128,11 @@ export function findOwnChanges(inventory: InventoryFacts, world: World, change: 
     ...(undefinedIfRefused(() => replayReturns(replay, inventory, world, change)) ?? []),
   ]);
   return new Map(
-    inventoryFiles(inventory).flatMap((file, at) => {
-      const same = replays.find(({ texts, changes }) => changes.has(file.path) && texts.files[at]?.text === file.text);
-      const hosts = same?.changes.get(file.path);
+    inventoryFiles(inventory).flatMap((file, index) => {
+      const match = replays.find(
+        ({ texts, changes }) => changes.has(file.path) && texts.files[index]?.text === file.text,
+      );
+      const hosts = match?.changes.get(file.path);
       return hosts !== undefined && isUncommitted(file) ? [[file.path, hosts] as const] : [];
     }),
   );

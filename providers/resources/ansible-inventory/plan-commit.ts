@@ -1,5 +1,5 @@
 /** Plans the git commits for `inventory.commit`. They include edits that an earlier run left uncommitted. */
-import { leavingIdentities, mostInTitle, takingOut } from "../../actions/inventory/leaving.ts";
+import { leavingIdentities, maxNamesInTitle, describeGroupRemoval } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -8,8 +8,8 @@ import { groupBy } from "../../formats/collections.ts";
 import type { NamedText } from "../../formats/inventory/files.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type EditedHosts, type OwnChanges, withEarlierLeaving } from "./own-changes.ts";
-import { puttingBack } from "./returning.ts";
+import { type EditedHosts, type OwnChanges, withPastDepartures } from "./own-changes.ts";
+import { describeRestore } from "./returning.ts";
 
 export interface PlannedEdit extends NamedText, EditedHosts {
   /** A description of the edit, for the step's title and the commit message. */
@@ -33,19 +33,20 @@ export function uncommittedRefusal(
 }
 
 function describeEarlierEdit({ out, back }: EditedHosts, change: Change): string {
-  const leaving = leavingIdentities(withEarlierLeaving(change)).filter(({ name }) => out.includes(name));
-  return [...(out.length === 0 ? [] : [takingOut(leaving)]), ...(back.length === 0 ? [] : [puttingBack(back)])].join(
-    "; ",
-  );
+  const leaving = leavingIdentities(withPastDepartures(change)).filter(({ name }) => out.includes(name));
+  return [
+    ...(out.length === 0 ? [] : [describeGroupRemoval(leaving)]),
+    ...(back.length === 0 ? [] : [describeRestore(back)]),
+  ].join("; ");
 }
 
 function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   const out = [...new Set(edits.flatMap((edit) => edit.out))];
   const back = [...new Set(edits.flatMap((edit) => edit.back))];
   const part = (names: readonly string[], what: string): string[] =>
-    names.length === 0 ? [] : [`${truncatedList(names, mostInTitle)} ${what}`];
-  const left = out.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
-  return [...part(out, left), ...part(back, "put back")].join("; ");
+    names.length === 0 ? [] : [`${truncatedList(names, maxNamesInTitle)} ${what}`];
+  const outcome = out.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
+  return [...part(out, outcome), ...part(back, "put back")].join("; ");
 }
 
 /** Plans one commit for each git work tree. */

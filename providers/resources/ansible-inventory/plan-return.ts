@@ -1,6 +1,6 @@
 /** Plans to add working, declared masters to the inventory again, using their lines from the kept copies. */
 import { holdersAfterReturn } from "../../actions/inventory/leaving.ts";
-import { type InventoryFacts, hostVarsOf, placeOfHostVars } from "../../cluster/inventory/facts.ts";
+import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type MissingEntry, missingIn, namesOfEntries } from "../../engine/model/inventory.ts";
@@ -12,7 +12,13 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
-import { type FileWithMasters, presentAndFormerNames, puttingBack, restoreMasters, withTexts } from "./returning.ts";
+import {
+  type FileWithMasters,
+  presentAndFormerNames,
+  describeRestore,
+  restoreMasters,
+  withTexts,
+} from "./returning.ts";
 
 function isWorkingMaster(world: World, name: string, change: Change): boolean {
   const facts = world.hosts[name];
@@ -23,7 +29,7 @@ function isWorkingMaster(world: World, name: string, change: Change): boolean {
 
 const describeReturn = ({ copies, added }: FileWithMasters, hosts: readonly string[]): string =>
   [
-    ...(copies.length === 0 ? [] : [`${puttingBack(hosts)} of ${copies.join(", ")}`]),
+    ...(copies.length === 0 ? [] : [`${describeRestore(hosts)} of ${copies.join(", ")}`]),
     ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
   ].join("; ");
 
@@ -48,25 +54,25 @@ export function planReturnAfter(
     doing: describeReturn(file, back),
   }));
   const { ansible } = world;
-  const flaw =
+  const problem =
     ansible?.back !== undefined && "difference" in ansible
       ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
       : uncommittedRefusal(inventory, edits, ownChanges, change)?.message;
-  if (flaw === undefined || entries[0] === undefined)
-    return { first: hostVarsBack(inventory, missing, change), edits, last: [], notes };
-  const note = `${back.join(", ")}, not in [${entries[0].group}] of the inventory: ${flaw}`;
+  if (problem === undefined || entries[0] === undefined)
+    return { first: planHostVarsRestore(inventory, missing, change), edits, last: [], notes };
+  const note = `${back.join(", ")}, not in [${entries[0].group}] of the inventory: ${problem}`;
   return { first: [], edits: [], last: [], notes: [...notes, note] };
 }
 
 /** Plans to restore the newest variables that `inventory.moveHostVars` moved aside, unless the host has new ones. */
-function hostVarsBack(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
+function planHostVarsRestore(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
   const { varsAside = [] } = inventory;
   const unlisted = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
   const paths = (varsAside.length === 0 ? [] : unlisted).flatMap(({ name }) => {
     const names = presentAndFormerNames(inventory.texts, identityOf(name, change));
-    const there = hostVarsOf(inventory, names);
-    const aside = groupBy(hostVarsOf({ ...inventory, hostVars: varsAside }, names), placeOfHostVars);
-    return [...aside].flatMap(([place, [newest]]) => (there.includes(place) ? [] : newest));
+    const existing = hostVarsOf(inventory, names);
+    const movedAside = groupBy(hostVarsOf({ ...inventory, hostVars: varsAside }, names), originalHostVarsPath);
+    return [...movedAside].flatMap(([place, [newest]]) => (existing.includes(place) ? [] : newest));
   });
   if (paths.length === 0) return [];
   const { host } = change.settings.inventory;
@@ -96,7 +102,7 @@ export function withInventoryReturned(world: World, change: Change): World {
 }
 
 /** Returns the reasons why missing masters cannot be restored in the inventory. `read` reports them. */
-export function notesOnReturn(world: World, change: Change): string[] {
+export function inventoryReturnNotes(world: World, change: Change): string[] {
   const { inventory } = world;
   if (!isReachable(inventory) || missingIn(inventory, change).length === 0) return [];
   const ownChanges = findOwnChanges(inventory, world, change);
@@ -122,8 +128,11 @@ function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedE
   const waiting = [...removals];
   const merged = returns.flatMap((edit) => {
     const due = waiting.splice(0, waiting.findIndex(({ path }) => path === edit.path) + 1);
-    const same = due.pop();
-    return [...due, same === undefined ? edit : { ...edit, out: same.out, doing: `${same.doing}; ${edit.doing}` }];
+    const sameFile = due.pop();
+    return [
+      ...due,
+      sameFile === undefined ? edit : { ...edit, out: sameFile.out, doing: `${sameFile.doing}; ${edit.doing}` },
+    ];
   });
   return [...merged, ...waiting];
 }

@@ -3,16 +3,16 @@ import {
   aliasesByHostVars,
   editedInventory,
   leavingIdentities,
-  mostInTitle,
-  takingOut,
-  varsOfLeaving,
+  maxNamesInTitle,
+  describeGroupRemoval,
+  leavingHostVars,
 } from "../../actions/inventory/leaving.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
   editableFiles,
   hostVarsOf,
-  inventoryPlace,
+  inventoryPathOf,
   surplusCopies,
 } from "../../cluster/inventory/facts.ts";
 import type { InventoryCommit } from "../../cluster/inventory/git.ts";
@@ -72,7 +72,7 @@ export function planRemoval(
   ownChanges: OwnChanges,
 ): InventoryPlan {
   if (noHostLeaves(change)) return { first: [], edits: [], last: [] };
-  return withRefusalContext(`${inventoryHost(change)}: ${inventoryPlace(inventory)}`, () => {
+  return withRefusalContext(`${inventoryHost(change)}: ${inventoryPathOf(inventory)}`, () => {
     const out = leavingHostNames(change);
     const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
       path: edit.path,
@@ -82,11 +82,11 @@ export function planRemoval(
       doing: describeEdit(edit, change),
     }));
     // An alias is recognized by its address. If that is set in host_vars, they are moved last, in case of a kill.
-    const moved = change.settings.inventory.moveHostVars ? varsOfLeaving(inventory, change) : [];
+    const moved = change.settings.inventory.moveHostVars ? leavingHostVars(inventory, change) : [];
     const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
     const first = moved.filter((path) => !last.includes(path));
-    const flaw = editRefusal(inventory, { edits, ownChanges }, world, change);
-    if (flaw !== undefined) throw flaw;
+    const refusal = editRefusal(inventory, { edits, ownChanges }, world, change);
+    if (refusal !== undefined) throw refusal;
     return { first: moveSteps(first, change), edits, last: moveSteps(last, change) };
   });
 }
@@ -121,29 +121,31 @@ const isLocal = ({ settings }: Change): boolean => settings.inventory.host === u
 
 function moveSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
-  const title = `${truncatedList(paths, mostInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
-  const more = paths.length > mostInTitle && { notes: [`the others: ${paths.slice(mostInTitle).join(", ")}`] };
-  return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title, ...more }];
+  const title = `${truncatedList(paths, maxNamesInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
+  const extraNotes = paths.length > maxNamesInTitle && {
+    notes: [`the others: ${paths.slice(maxNamesInTitle).join(", ")}`],
+  };
+  return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title, ...extraNotes }];
 }
 
 function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], change: Change): Step[] {
-  return edits.flatMap((edit, at) => {
+  return edits.flatMap((edit, index) => {
     const file = editableFiles(inventory).find((candidate) => candidate.path === edit.path);
     if (file === undefined) return [];
-    const isOfFile = ({ path }: PlannedEdit): boolean => path === file.path;
-    const before = fileWithText(file, edits.slice(0, at).findLast(isOfFile)?.text ?? file.text);
+    const isSameFile = ({ path }: PlannedEdit): boolean => path === file.path;
+    const before = fileWithText(file, edits.slice(0, index).findLast(isSameFile)?.text ?? file.text);
     // A later edit reads its lines from the kept copies, so only the last edit of a file prunes the copies.
-    const kept = edits.findLastIndex(isOfFile) > at && { kept: [] };
+    const kept = edits.findLastIndex(isSameFile) > index && { kept: [] };
     const step = inventoryEditStep({ ...file, ...before, ...kept }, edit.text, edit.doing, change);
     if (inventory.strays?.includes(file) !== true) return [step];
-    const why = "openshift-ansible's playbooks read this file, though a bare ansible does not";
-    return [{ ...step, notes: [why, ...(step.notes ?? [])] }];
+    const reason = "openshift-ansible's playbooks read this file, though a bare ansible does not";
+    return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
   });
 }
 
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [
-    ...(dropped ? [takingOut(leavingIdentities(change))] : []),
+    ...(dropped ? [describeGroupRemoval(leavingIdentities(change))] : []),
     ...moved.map(({ group, host: { name } }) => `put ${name} first in [${group}], since it holds the CA`),
   ].join(", ");
 

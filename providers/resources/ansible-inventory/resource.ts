@@ -7,7 +7,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
-import { notesOnReturn, planRemovalAndReturn } from "./plan-return.ts";
+import { inventoryReturnNotes, planRemovalAndReturn } from "./plan-return.ts";
 import { planInventory } from "./plan.ts";
 
 export const ansibleInventory = {
@@ -32,7 +32,7 @@ export const ansibleInventory = {
     "move-host-vars": { apply: moveHostVars, changes: "host" },
     "restore-host-vars": { apply: restoreHostVars, changes: "host" },
   },
-  notes: notesOnReturn,
+  notes: inventoryReturnNotes,
   renewsOutputs: "always",
   liveOutputs: (world) => {
     if (!isReachable(world.inventory)) return {};

@@ -17,9 +17,9 @@ import {
   scaleUpRemedy,
 } from "../../formats/inventory/files.ts";
 import { appendToIniGroup } from "../../formats/inventory/ini/restore.ts";
-import { differentKey, inventoryDifference } from "../../formats/inventory/model/compare.ts";
-import { inventoryForm } from "../../formats/inventory/model/inventory.ts";
-import { groupsOfEtcdAlone } from "../../formats/inventory/model/leave-group.ts";
+import { findDifferingKey, inventoryDifference } from "../../formats/inventory/model/compare.ts";
+import { detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
+import { etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
@@ -33,13 +33,13 @@ interface RestoredFile extends NamedText {
   readonly copy?: string;
 }
 
-export const withTexts = (texts: InventoryFileTexts, made: readonly NamedText[]): InventoryFileTexts =>
-  made.length === 0
+export const withTexts = (texts: InventoryFileTexts, edited: readonly NamedText[]): InventoryFileTexts =>
+  edited.length === 0
     ? texts
     : texts.other(
         texts.files.map((file) => ({
           ...file,
-          ...fileWithText(file, made.find(({ path }) => path === file.path)?.text ?? file.text),
+          ...fileWithText(file, edited.find(({ path }) => path === file.path)?.text ?? file.text),
         })),
       );
 
@@ -52,7 +52,7 @@ function restoreFromCopies(
   const names = presentAndFormerNames(texts, host);
   return texts.files.flatMap(({ path, text, former = [] }): RestoredFile[] => {
     for (const copy of former) {
-      const after = restoreNames(text, copy.text, names, inventoryForm({ path, text }), isWanted).text;
+      const after = restoreNames(text, copy.text, names, detectInventoryFormat({ path, text }), isWanted).text;
       if (after !== text) return [{ path, text: after, copy: copy.path }];
     }
     return [];
@@ -62,44 +62,44 @@ function restoreFromCopies(
 /** Restores the host in all its former groups, but in `[etcd]` only if it runs an etcd member. @throws Refusal */
 function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Change): RestoredFile[] {
   if (!isWithoutMember(host.name, change)) return restoreFromCopies(texts, host);
-  const ofEtcd = groupsOfEtcdAlone(texts.read().resolved);
-  const made = restoreFromCopies(texts, host, (group) => group !== "etcd" && !ofEtcd.has(group));
-  const then = withTexts(texts, made);
-  if (isListedIn(then, "etcd", host) && !isListedIn(texts, "etcd", host))
+  const etcdGroups = etcdOnlyGroups(texts.read().resolved);
+  const edited = restoreFromCopies(texts, host, (group) => group !== "etcd" && !etcdGroups.has(group));
+  const candidate = withTexts(texts, edited);
+  if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal(
       "group-shared",
       "it has no etcd member, and its former lines would put it into [etcd] too: list the hosts of [etcd] separately",
     );
-  const whole = undefinedIfRefused(() => withTexts(texts, restoreFromCopies(texts, host)).read());
-  const key = whole && lostVariable(whole, then.read(), host);
+  const full = undefinedIfRefused(() => withTexts(texts, restoreFromCopies(texts, host)).read());
+  const key = full && findLostVariable(full, candidate.read(), host);
   if (key !== undefined)
     throw new Refusal(
       "no-way-back",
       `it has no etcd member, and only its former line in [etcd] sets ${key}: put it back manually`,
     );
-  return made;
+  return edited;
 }
 
 /** Finds a variable that the host needs as a master, and that it would lose without its line in `[etcd]`. */
-function lostVariable(whole: Inventories, without: Inventories, host: HostIdentity): string | undefined {
+function findLostVariable(full: Inventories, without: Inventories, host: HostIdentity): string | undefined {
   const variablesIn = ({ resolved }: Inventories, name: string) =>
     new Map([...(resolved.hosts.get(name)?.own ?? [])].filter(([key]) => !key.startsWith("etcd_")));
-  return [...namesInInventory(whole, host)]
+  return [...namesInInventory(full, host)]
     .filter((name) => without.resolved.hosts.has(name))
-    .map((name) => differentKey(variablesIn(whole, name), variablesIn(without, name)))
+    .map((name) => findDifferingKey(variablesIn(full, name), variablesIn(without, name)))
     .find((key) => key !== undefined);
 }
 
 /** Restores the host's line in `[etcd]`, which may be in an older copy than its other lines, or writes a new line. */
 function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): RestoredFile[] {
   const all = texts.read();
-  const ofEtcd = groupsOfEtcdAlone(all.resolved);
-  const made = restoreFromCopies(texts, host, (group) => group === "etcd" || ofEtcd.has(group));
-  if (made.length > 0) return made;
+  const etcdGroups = etcdOnlyGroups(all.resolved);
+  const edited = restoreFromCopies(texts, host, (group) => group === "etcd" || etcdGroups.has(group));
+  if (edited.length > 0) return edited;
   const names = namesInInventory(all, host);
   const name = all.resolved.groups.get("masters")?.hosts.find((listed) => names.has(listed));
   const file = all.files.findLast(({ inventory }) => inventory.hosts.some(({ group }) => group === "etcd"));
-  if (name === undefined || file === undefined || inventoryForm(file) !== "ini") return [];
+  if (name === undefined || file === undefined || detectInventoryFormat(file) !== "ini") return [];
   return [{ path: file.path, text: appendToIniGroup(file.text, "etcd", name) }];
 }
 
@@ -108,32 +108,32 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   const host = identityOf(name, change);
   const remedy = scaleUpRemedy(texts.read(), host);
   if (remedy !== undefined) throw new Refusal("master-not-listed", remedy);
-  const made = group === "etcd" ? restoreEtcdLine(texts, host) : restoreGroups(texts, host, change);
-  if (made.length === 0) return [];
-  const then = withTexts(texts, made).read();
-  const names = namesInInventory(then, host);
+  const edited = group === "etcd" ? restoreEtcdLine(texts, host) : restoreGroups(texts, host, change);
+  if (edited.length === 0) return [];
+  const candidate = withTexts(texts, edited).read();
+  const names = namesInInventory(candidate, host);
   // Some of the host's lines may exist already, so the two inventories are compared with the host removed from both.
   const without = ({ files: parts }: Inventories): Inventories =>
     readInventories(parts.map((part) => ({ path: part.path, text: part.drop(names).text })));
-  const difference = inventoryDifference(without(texts.read()).resolved, without(then).resolved, {
+  const difference = inventoryDifference(without(texts.read()).resolved, without(candidate).resolved, {
     leaving: new Set(),
   });
   if (difference !== undefined)
     throw new Refusal("no-way-back", `its former lines would change more than it (${difference}): put it back by hand`);
-  return made;
+  return edited;
 }
 
 /** Returns the host's names in the current files and kept copies. Its alias and address may be in separate files. */
 export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
   const { files } = texts;
-  const most = Math.max(...files.map(({ former = [] }) => former.length));
-  const then = Array.from({ length: most }, (_, n) =>
+  const maxCopies = Math.max(...files.map(({ former = [] }) => former.length));
+  const candidate = Array.from({ length: maxCopies }, (_, n) =>
     files.map(({ path, text, former = [] }) => ({ path, text: (former[n] ?? former.at(-1))?.text ?? text })),
   );
-  const names = [texts, ...then.map((version) => new InventoryTexts(version, texts))].map(
+  const names = [texts, ...candidate.map((version) => new InventoryTexts(version, texts))].map(
     (version) => undefinedIfRefused(() => namesInInventory(version.read(), host)) ?? [],
   );
-  return new Set([host.name, ...host.addresses, ...names.flatMap((some) => [...some])]);
+  return new Set([host.name, ...host.addresses, ...names.flatMap((subset) => [...subset])]);
 }
 
 export interface FileWithMasters extends NamedText {
@@ -160,59 +160,60 @@ export function restoreMasters(
 ): RestoredInventory {
   const [entries, notes]: [MissingEntry[], string[]] = [[], []];
   const sources: (RestoredFile & MissingEntry)[] = [];
-  let now = texts;
+  let current = texts;
   for (const name of namesOfEntries(missing))
     for (const group of ["masters", "etcd"] as const) {
-      const lacks = `${name} works and is not in [${group}] of the inventory`;
+      const problem = `${name} works and is not in [${group}] of the inventory`;
       try {
-        if (!isDue({ name, group }, missing, now, change)) continue;
-        const made = restoreEntry(now, { name, group }, change);
-        if (made.length === 0) {
-          notes.push(`${lacks}, and no kept copy has it: put it there by hand`);
+        if (!needsEntry({ name, group }, missing, current, change)) continue;
+        const edited = restoreEntry(current, { name, group }, change);
+        if (edited.length === 0) {
+          notes.push(`${problem}, and no kept copy has it: put it there by hand`);
           break;
         }
-        sources.push(...made.map((file) => ({ ...file, name, group })));
+        sources.push(...edited.map((file) => ({ ...file, name, group })));
         entries.push({ name, group });
-        now = withTexts(now, made);
+        current = withTexts(current, edited);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
-        notes.push(`${lacks}: ${error.message}`);
+        notes.push(`${problem}: ${error.message}`);
         break;
       }
     }
-  const parts = entries.length === 0 ? [] : mastersLast(now.edited([], order).after, namesOfEntries(entries), change);
+  const parts =
+    entries.length === 0 ? [] : sortMastersFileLast(current.edited([], order).after, namesOfEntries(entries), change);
   const files = parts.flatMap(({ path, text }) => {
-    const some = sources.filter((source) => source.path === path);
-    const copies = [...new Set(some.flatMap(({ copy }) => copy ?? []))];
-    const added = namesOfEntries(some.filter(({ copy }) => copy === undefined));
-    return some.length === 0 ? [] : [{ path, text, copies, added }];
+    const subset = sources.filter((source) => source.path === path);
+    const copies = [...new Set(subset.flatMap(({ copy }) => copy ?? []))];
+    const added = namesOfEntries(subset.filter(({ copy }) => copy === undefined));
+    return subset.length === 0 ? [] : [{ path, text, copies, added }];
   });
   return { entries, files, notes };
 }
 
 /** A restored master that runs an etcd member must also be added to `[etcd]`, if the inventory has that group. */
-function isDue(
+function needsEntry(
   { name, group }: MissingEntry,
   missing: readonly MissingEntry[],
-  now: InventoryFileTexts,
+  current: InventoryFileTexts,
   change: Change,
 ): boolean {
   const hasMember = staysAs(name, change, "etcd") && !isWithoutMember(name, change);
   const isWanted =
     missing.some((entry) => entry.name === name && entry.group === group) ||
-    (group === "etcd" && hasMember && (now.read().resolved.groups.get(group)?.hosts.length ?? 0) > 0);
-  return isWanted && !isListedIn(now, group, identityOf(name, change));
+    (group === "etcd" && hasMember && (current.read().resolved.groups.get(group)?.hosts.length ?? 0) > 0);
+  return isWanted && !isListedIn(current, group, identityOf(name, change));
 }
 
 /** The file with `[masters]` is written last, so that after a kill the next run still finds the host missing. */
-function mastersLast(all: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
+function sortMastersFileLast(all: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
   const names = new Set(hosts.flatMap((name) => [...namesInInventory(all, identityOf(name, change))]));
   const isLast = ({ inventory }: InventoryPart): boolean =>
     inventory.hosts.some((entry) => entry.group === "masters" && names.has(entry.name));
   return all.files.toSorted((a, b) => Number(isLast(a)) - Number(isLast(b)));
 }
 
-export const puttingBack = (hosts: readonly string[]): string =>
+export const describeRestore = (hosts: readonly string[]): string =>
   hosts.length === 1
     ? `put ${hosts.join()} back, which works and is declared, with its lines`
     : `put ${hosts.join(", ")} back, which work and are declared, with their lines`;

@@ -6,14 +6,14 @@ import { pack } from "tar-stream";
 import { isUnaltered } from "../../backup/store/local-archive.ts";
 import { isGzipped, openArchive, decryptionOptionsFor } from "../../backup/store/open-archive.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
-import { largestTree } from "../../cluster/master/ca-shell.ts";
+import { maxCaBytes } from "../../cluster/master/ca-shell.ts";
 import {
-  type DeliveredArchive,
+  type IncomingCaArchive,
   caDetails,
-  packAuthority,
-  takeEtcdAuthority,
-  takeFolder,
-  takeSerial,
+  packCaShell,
+  installEtcdCaShell,
+  installFolderShell,
+  installSerialShell,
 } from "../../cluster/master/ca-transfer.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -24,10 +24,10 @@ import { RemoteError } from "../../remote/host/errors.ts";
 type HandOverStep = Step<"hand-over">;
 
 /** The folders in which the CAs are installed, regardless of their paths on the source. */
-const authorityFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
+const caFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
 
 /** The tar stream that is sent to the new holder, and the location of the CA in that stream. */
-interface AuthorityStream extends Omit<DeliveredArchive, "digest" | "run"> {
+interface CaStream extends Omit<IncomingCaArchive, "digest" | "run"> {
   readonly stdin: Buffer | (() => Readable);
   readonly bytes: number;
 }
@@ -39,7 +39,7 @@ interface AuthorityStream extends Omit<DeliveredArchive, "digest" | "run"> {
 export async function handOver(
   context: StepContext,
   step: HandOverStep,
-  folders: Readonly<Record<HandOverStep["authority"], string>> = authorityFolders,
+  folders: Readonly<Record<HandOverStep["authority"], string>> = caFolders,
 ): Promise<void> {
   const target = remoteHostOf(context, step.host);
   const what = `taking over ${caDetails[step.authority].what}`;
@@ -47,8 +47,8 @@ export async function handOver(
   const delivered = { ...source, digest: step.digest, run: context.session.run };
   const script =
     step.authority === "etcd"
-      ? takeEtcdAuthority({ ...delivered, folder: folders.etcd })
-      : takeSerial({ ...delivered, folder: folders.openshift });
+      ? installEtcdCaShell({ ...delivered, folder: folders.etcd })
+      : installSerialShell({ ...delivered, folder: folders.openshift });
   // The deadline assumes a transfer rate of at least 1 MB/s.
   const { stdout } = await target.run(script, { what, deadline: 300 + Math.ceil(bytes / 1e6), stdin });
   const digest = /^digest ([0-9a-f]{64})$/m.exec(stdout)?.[1];
@@ -65,7 +65,7 @@ export async function handOver(
   );
 }
 
-function streamFromSource(context: StepContext, step: HandOverStep): Promise<AuthorityStream> {
+function streamFromSource(context: StepContext, step: HandOverStep): Promise<CaStream> {
   const { from, place, authority } = step;
   const isTree = authority === "etcd";
   if ("made" in from) return streamOfFile(posix.basename(place), `${from.made}\n`);
@@ -80,21 +80,24 @@ function streamFromSource(context: StepContext, step: HandOverStep): Promise<Aut
 }
 
 /** Copies the folder of a signer other than the cluster's two CAs to the new holder, unchanged. */
-export async function takeSigner(context: StepContext, { host, folder, from }: Step<"take-signer">): Promise<void> {
+export async function copySigner(context: StepContext, { host, folder, from }: Step<"take-signer">): Promise<void> {
   const parent = posix.dirname(folder);
   const name = posix.basename(folder);
   const { stdin, bytes, ...source } =
     "host" in from
       ? await streamFromHost(context, from.host, parent, [name])
       : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parent.slice(1));
-  await remoteHostOf(context, host).run(takeFolder({ ...source, run: context.session.run, folder: parent, name }), {
-    what: `taking over ${folder}`,
-    deadline: 300 + Math.ceil(bytes / 1e6),
-    stdin,
-  });
+  await remoteHostOf(context, host).run(
+    installFolderShell({ ...source, run: context.session.run, folder: parent, name }),
+    {
+      what: `taking over ${folder}`,
+      deadline: 300 + Math.ceil(bytes / 1e6),
+      stdin,
+    },
+  );
 }
 
-async function streamOfFile(name: string, text: string): Promise<AuthorityStream> {
+async function streamOfFile(name: string, text: string): Promise<CaStream> {
   const archive = pack();
   archive.entry({ name, mode: 0o644, uid: 0, gid: 0 }, text);
   archive.finalize();
@@ -108,11 +111,11 @@ async function streamFromHost(
   name: string,
   folder: string,
   members: readonly string[],
-): Promise<AuthorityStream> {
-  const { bytes: stdin } = await remoteHostOf(context, name).run(packAuthority(folder, members), {
+): Promise<CaStream> {
+  const { bytes: stdin } = await remoteHostOf(context, name).run(packCaShell(folder, members), {
     what: `packing ${members.join(" and ")} of ${folder}`,
     deadline: 120,
-    limit: largestTree + 8 * 1024 * 1024,
+    limit: maxCaBytes + 8 * 1024 * 1024,
   });
   return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
 }
@@ -124,7 +127,7 @@ async function streamFromArchive(
   from: ArchivedCa,
   members: readonly string[] | undefined,
   root: string,
-): Promise<AuthorityStream> {
+): Promise<CaStream> {
   const { archive, bytes } = from;
   if (members === undefined || !(await isUnaltered(from, false)))
     throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);

@@ -3,7 +3,7 @@ import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
 import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
 import { newHoldersOf } from "./plan-backup.ts";
 
 /**
@@ -16,7 +16,7 @@ export async function collectCaHolderArchives(
   change: Change,
 ): Promise<Partial<World>> {
   const holders = newHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
-  const archives = await awaitValues(
+  const archives = await mapValuesAsync(
     filterKeys(stayingHosts(change), (name) => holders.includes(name)),
     (_host, name) => session.driver.probes.archivedAuthorities(session.archive, name),
   );

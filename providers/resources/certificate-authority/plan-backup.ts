@@ -1,7 +1,7 @@
 /** Plans a new backup of each host that takes over a CA or a signer, because the run's first backup lacks them. */
 import { findCaHolders, serialNumberOf } from "../../actions/ca-holders.ts";
 import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
-import { backupsAmong } from "../../backup/sets.ts";
+import { backupFilesIn } from "../../backup/sets.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import { leavingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
@@ -16,8 +16,8 @@ export function newHoldersOf(world: World, change: Change): string[] {
   const hasSigners = leavingMasters(change).some(
     (name) => (ifReachable(world.hosts[name]) ?? world.archives?.[name]?.[0])?.signers?.[0] !== undefined,
   );
-  const ofSigners = hasSigners ? openshift.order.find((host) => staysAs(host, change, "master")) : undefined;
-  return [...new Set([openshift.newHolder, etcd.newHolder, ofSigners])].filter((host) => host !== undefined);
+  const signerHolder = hasSigners ? openshift.order.find((host) => staysAs(host, change, "master")) : undefined;
+  return [...new Set([openshift.newHolder, etcd.newHolder, signerHolder])].filter((host) => host !== undefined);
 }
 
 export const planHolderBackups = (world: World, change: Change, handOvers: readonly Step[]): Step<"backup">[] =>
@@ -44,4 +44,4 @@ function isArchiveOutdated(host: string, world: World, change: Change): boolean 
 }
 
 const isMasterArchive = (host: string, { archive }: ArchivedCa): boolean =>
-  backupsAmong(archive.split("/").slice(-1), "", host).some(({ kind }) => kind === "master");
+  backupFilesIn(archive.split("/").slice(-1), "", host).some(({ kind }) => kind === "master");

@@ -1,8 +1,8 @@
 /** Plans the hand-over of the CAs and signers that leaving hosts hold. */
-import { type CaHolders, type HandOver, findCaHolders, isReadableArchive } from "../../actions/ca-holders.ts";
-import { refuseHandOver } from "../../actions/ca-refusals.ts";
+import { type CaHolders, type CaHandover, findCaHolders, isReadableArchive } from "../../actions/ca-holders.ts";
+import { refuseCaHandover } from "../../actions/ca-refusals.ts";
 import type { ArchivedCa, CaName } from "../../cluster/archive/archived-ca.ts";
-import { caDetails, handOverCommands } from "../../cluster/master/ca-transfer.ts";
+import { caDetails, caTransferCommands } from "../../cluster/master/ca-transfer.ts";
 import { signerFolders } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
@@ -13,43 +13,43 @@ import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** A running host, or the backup archive of a host that is gone. */
-type AuthoritySource = { readonly host: string } | { readonly archive: ArchivedCa };
+type CaSource = { readonly host: string } | { readonly archive: ArchivedCa };
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "hand-over": {
       readonly authority: CaName;
-      readonly from: AuthoritySource | { readonly made: string };
-      /** The path of the serial file on the source. `digest` is the hash of the copied files (see `AuthorityFacts`). */
+      readonly from: CaSource | { readonly made: string };
+      /** The path of the serial file on the source. `digest` is the hash of the copied files (see `CaFacts`). */
       readonly place: string;
       readonly serial: string;
       readonly digest: string;
     };
-    "take-signer": { readonly folder: string; readonly from: AuthoritySource };
+    "take-signer": { readonly folder: string; readonly from: CaSource };
   }
 }
 
-const authorityNames: readonly CaName[] = ["openshift", "etcd"];
+const caNames: readonly CaName[] = ["openshift", "etcd"];
 
 /** Both CAs go to the first remaining host in the inventory. OpenShift's CA serial goes to every remaining master. */
-export const planAuthority: Planner = (world, change) => {
+export const planCaHandOvers: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);
   for (const name of Object.keys(stayingAs(change, "master", "etcd"))) requireMasterFacts(world, name);
   return [
-    ...authorityNames.flatMap((name) => planHandOvers(world, change, findCaHolders(world, change, name))),
+    ...caNames.flatMap((name) => planHandOvers(world, change, findCaHolders(world, change, name))),
     ...signerFolders.flatMap((folder) => planSigner(world, onlyLeavingAs(change, "master"), folder)),
   ];
 };
 
 /** Copies a signer to the first remaining master, unless a remaining master already has that signer. */
 function planSigner(world: World, change: Change, folder: string): Step[] {
-  const has = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
+  const hasSigner = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
   const { order } = findCaHolders(world, change, "openshift");
   const staying = order.filter((host) => staysAs(host, change, "master"));
   const [target] = staying;
-  if (target === undefined || staying.some(has)) return [];
-  const host = order.find((name) => isLeaving(name, change) && has(name));
+  if (target === undefined || staying.some(hasSigner)) return [];
+  const host = order.find((name) => isLeaving(name, change) && hasSigner(name));
   const archive = leavingHostNames(change)
     .flatMap((name) => (isReachable(world.hosts[name]) ? [] : (world.archives?.[name] ?? [])))
     .find((candidate) => candidate.signers?.includes(folder) === true && isReadableArchive(candidate, change));
@@ -67,13 +67,13 @@ function planSigner(world: World, change: Change, folder: string): Step[] {
   ];
 }
 
-function planHandOvers(world: World, change: Change, custody: CaHolders): Step[] {
-  const reasons = refuseHandOver(world, change, custody);
+function planHandOvers(world: World, change: Change, holders: CaHolders): Step[] {
+  const reasons = refuseCaHandover(world, change, holders);
   if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);
-  return custody.handOvers.map((transfer) => handOverStep(custody.name, transfer));
+  return holders.handOvers.map((transfer) => handOverStep(holders.name, transfer));
 }
 
-function handOverStep(authority: CaName, { source, target, replaces }: HandOver): Step {
+function handOverStep(authority: CaName, { source, target, replaces }: CaHandover): Step {
   const { archive, path, serial, digest, host, made } = source;
   const { what } = caDetails[authority];
   const from =
@@ -93,6 +93,6 @@ function handOverStep(authority: CaName, { source, target, replaces }: HandOver)
     ...common,
     from: archive === undefined ? { host } : { archive },
     title: `take over ${what}, serial ${serial}, ${from}${old}; proved by a throw-away certificate`,
-    commands: handOverCommands(authority, source.archive?.archive ?? `tar on ${host}`),
+    commands: caTransferCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }

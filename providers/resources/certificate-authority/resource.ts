@@ -4,14 +4,14 @@
  * files are kept. The new holder is then backed up again. `read` reports lost and duplicate CAs. It never changes the
  * host that hands over. Deleting the resource changes no host.
  */
-import { authorityNotes, keeperOf } from "../../actions/ca-holders.ts";
+import { caDriftNotes, currentCaHolder } from "../../actions/ca-holders.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";
-import { handOver, takeSigner } from "./apply.ts";
+import { handOver, copySigner } from "./apply.ts";
 import { planHolderBackups } from "./plan-backup.ts";
-import { planAuthority } from "./plan.ts";
+import { planCaHandOvers } from "./plan.ts";
 
 export const certificateAuthority = {
   type: "CertificateAuthority",
@@ -20,7 +20,7 @@ export const certificateAuthority = {
   list: "masters",
   extraFacts: ["holderArchives"],
   plan: (world, change) => {
-    const handOvers = planAuthority(world, change);
+    const handOvers = planCaHandOvers(world, change);
     return [...handOvers, ...planHolderBackups(world, change, handOvers)];
   },
   summarize: (steps, _world, change) => {
@@ -30,12 +30,12 @@ export const certificateAuthority = {
     const backup = backups.length === 0 ? "" : `; then back up ${holders}`;
     return { what: "hand over", on: `the certificate authorities, to ${formatStepHosts(steps, change)}${backup}` };
   },
-  actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
+  actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: copySigner, changes: "host" } },
   renewsOutputs: "until a return",
   liveOutputs: (world, change, _inputs, before) => {
     const last = before.certificateAuthorities?.etcd ?? "";
-    const etcd = keeperOf(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
-    return { certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd } };
+    const etcd = currentCaHolder(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
+    return { certificateAuthorities: { openshift: currentCaHolder(world, change, "openshift"), etcd } };
   },
-  notes: (world, change, outputs) => authorityNotes(world, change, outputs.certificateAuthorities),
+  notes: (world, change, outputs) => caDriftNotes(world, change, outputs.certificateAuthorities),
 } satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "certificateAuthorities">>;

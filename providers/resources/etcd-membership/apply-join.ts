@@ -1,8 +1,8 @@
 /** Adds a master to the etcd cluster, and waits until its member has caught up with the others. */
-import { etcdPatience, growingPause } from "../../actions/etcd/apply-recheck.ts";
-import { askMember } from "../../actions/etcd/apply-view.ts";
-import { passingAnswers, requestMemberChange, waitUntilSettled } from "../../actions/etcd/apply.ts";
-import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { etcdRetrySeconds, backoffSeconds } from "../../actions/etcd/apply-recheck.ts";
+import { queryMember } from "../../actions/etcd/apply-view.ts";
+import { retryableEtcdErrors, requestMemberChange, waitUntilSettled } from "../../actions/etcd/apply.ts";
+import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
@@ -18,7 +18,7 @@ type JoinStep = Step<"join-member">;
 /** Allows for the kubelet's longest back-off, plus the time to copy etcd's data. */
 const catchUpSeconds = 600;
 
-const addedAnswer = " added to cluster ";
+const memberAddedText = " added to cluster ";
 
 /**
  * Enables the etcd pod first (it fails until the member exists), and then adds the member. A killed run thus never
@@ -26,39 +26,40 @@ const addedAnswer = " added to cluster ";
  * @throws Refusal with the reasons, if it is not safe to add the member now
  */
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
-  const end = Date.now() + etcdPatience * 1000;
+  const deadline = Date.now() + etcdRetrySeconds * 1000;
   // The result is the revision that the new member must reach, or the refusals.
   const added = await pollUntilDone<string | Refusal[]>(
     context,
     `${step.host} is a member of etcd`,
-    etcdPatience,
+    etcdRetrySeconds,
     async () => {
       context.session.forget();
       const { world, change } = await context.session.look(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
       const done = { done: revisionOf(etcd?.status) };
       if (etcd && memberOfHost(step.host, change, etcd.members)) return done;
-      const refusals = objectionsOfMembers(step.host, world, change);
+      const refusals = memberJoinRefusals(step.host, world, change);
       if (refusals.length > 0)
-        return Date.now() >= end ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
+        return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
       const output = await startAndAdd(context, step);
       // With two members, etcd answers no further request until the new member is running.
-      return output.includes(addedAnswer) ? done : { seen: output };
+      return output.includes(memberAddedText) ? done : { seen: output };
     },
-    growingPause,
+    backoffSeconds,
   );
   if (Array.isArray(added))
     throw Refusal.ofAll("join-unsafe", added, `refused, ${step.host} was not added to etcd; seen just before: `);
   await enableEtcdPod(context, step.host);
-  await waitUntilSettled(context, await waitUntilInStep(context, step.host, added));
+  await waitUntilSettled(context, await waitUntilCaughtUp(context, step.host, added));
 }
 
 /** Returns etcdctl's output. If it does not confirm the addition, only the member list shows whether it succeeded. */
 async function startAndAdd(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
-  const words = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
-  const output = await requestMemberChange(context, through, words, `adding the etcd member of ${host}`);
-  if (output.includes(addedAnswer) || /already exists/i.test(output) || passingAnswers.test(output)) return output;
+  const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
+  const output = await requestMemberChange(context, through, args, `adding the etcd member of ${host}`);
+  if (output.includes(memberAddedText) || /already exists/i.test(output) || retryableEtcdErrors.test(output))
+    return output;
   throw new Error(`etcd on ${through} did not add the member of ${host}: ${output}`);
 }
 
@@ -70,12 +71,14 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
 }
 
 /** @returns the ids of all members */
-function waitUntilInStep(context: StepContext, host: string, revision: string): Promise<string[]> {
+function waitUntilCaughtUp(context: StepContext, host: string, revision: string): Promise<string[]> {
   const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`${masterLogsCommand("etcd")}\` there tells why not; \`etcd: false\` takes it out again)`;
   return pollUntilDone(context, what, catchUpSeconds, async () => {
-    const { etcd, seen } = await askMember(context, host);
+    const { etcd, seen } = await queryMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
-    const has = revisionOf(etcd.status);
-    return BigInt(has) >= BigInt(revision) ? { done: etcd.members.map(({ id }) => id) } : { seen: `revision ${has}` };
+    const current = revisionOf(etcd.status);
+    return BigInt(current) >= BigInt(revision)
+      ? { done: etcd.members.map(({ id }) => id) }
+      : { seen: `revision ${current}` };
   });
 }

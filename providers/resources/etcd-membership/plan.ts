@@ -1,5 +1,5 @@
 /** Plans the removal of etcd members, one at a time, and the edits of etcd.conf on the remaining hosts. */
-import { etcdConfOf, etcdOffSteps, serviceOffCommands, setAsideStep } from "../../actions/etcd/plan.ts";
+import { etcdConfOf, disableEtcdSteps, disableEtcdCommands, setAsideStep } from "../../actions/etcd/plan.ts";
 import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
 import { removeMemberCommand } from "../../cluster/commands.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
@@ -8,7 +8,7 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type ListReturn, incomingMembers, joiningMember, listReturnStep } from "../../engine/model/joining.ts";
-import { hasMember, observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
+import { hasMember, observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
 import {
   type ListEditor,
   editedList,
@@ -18,11 +18,17 @@ import {
   noHostLeaves,
 } from "../../engine/model/planner.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
-import { asJoining } from "../../engine/model/returns.ts";
+import { asRejoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
-import { type ConfReader, addInitialMember, dropMember, hostAndPort, initialCluster } from "../../formats/etcd/conf.ts";
+import {
+  type ConfReader,
+  addInitialMember,
+  dropMember,
+  hostAndPort,
+  parseInitialCluster,
+} from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal, FactsUnavailable } from "../../formats/text/refusal.ts";
@@ -41,8 +47,12 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** Describes any remaining etcd host that is unhealthy or still lists the removed member. */
-export function unprovedRemoval({ member }: Step<"remove-member">, world: World, change: Change): string | undefined {
-  const wrong = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
+export function findRemovalProblem(
+  { member }: Step<"remove-member">,
+  world: World,
+  change: Change,
+): string | undefined {
+  const problems = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const fault = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
       if (etcd === undefined) return etcdSeen;
       if (etcd.members.some(({ id }) => id === member)) return `its etcd still lists ${member}`;
@@ -50,7 +60,7 @@ export function unprovedRemoval({ member }: Step<"remove-member">, world: World,
     });
     return fault === undefined ? [] : [`${host}: ${fault}`];
   });
-  return wrong.length === 0 ? undefined : wrong.join("; ");
+  return problems.length === 0 ? undefined : problems.join("; ");
 }
 
 /**
@@ -62,37 +72,41 @@ export const planMembership: Planner = (world, change) => {
   const view = stayingEtcd(world, change);
   if (view === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
   const observed = observedMembers(world, change, view.etcd);
-  const { verdict, reasons, removals } = decideRemovals(removalQuestion(observed, change));
+  const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(observed, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
   const done = Object.keys(leavingAs(change, "etcd")).filter((host) => !removals.some(({ name }) => name === host));
-  const each = removals.flatMap((removal, n): Step[] => {
-    const gone = removals.slice(0, n).map(({ id }) => id);
-    const present = observed.filter(({ id }) => !gone.includes(id));
+  const removalSteps = removals.flatMap((removal, n): Step[] => {
+    const removedIds = removals.slice(0, n).map(({ id }) => id);
+    const present = observed.filter(({ id }) => !removedIds.includes(id));
     const member = view.etcd.members.find(({ id }) => id === removal.id);
-    const aside = planHandover(world, change, removal.name, present);
+    const handover = planLeaderHandover(world, change, removal.name, present);
     return [
-      ...aside.steps,
-      removalStep(view.host, removal, member, present.length - 1, aside.note),
-      ...planEtcdOff(world, change, removal.name, aside.stopped),
+      ...handover.steps,
+      removalStep(view.host, removal, member, present.length - 1, handover.note),
+      ...planEtcdStop(world, change, removal.name, handover.stopped),
     ];
   });
-  return [...done.flatMap((name) => planEtcdOff(world, change, name, false)), ...each, ...planConfEdits(world, change)];
+  return [
+    ...done.flatMap((name) => planEtcdStop(world, change, name, false)),
+    ...removalSteps,
+    ...planConfEdits(world, change),
+  ];
 };
 
 function removalStep(
   through: string,
   { name: of, id }: MemberRemoval,
   member: ListedMember | undefined,
-  left: number,
+  remainingCount: number,
   note: string,
 ): Step {
-  const who = member === undefined || member.name === "" ? "unstarted" : member.name;
+  const memberName = member === undefined || member.name === "" ? "unstarted" : member.name;
   return {
     do: "remove-member",
     host: through,
     member: id,
     of,
-    title: `remove etcd member ${id} (${who}, ${member?.peerURLs.join(" ") ?? ""})${note}; judged anew right before, then prove ${left} healthy member${left === 1 ? "" : "s"}`,
+    title: `remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${note}; judged anew right before, then prove ${remainingCount} healthy member${remainingCount === 1 ? "" : "s"}`,
     commands: [removeMemberCommand(id)],
   };
 }
@@ -106,22 +120,27 @@ interface LeaderHandover {
 }
 
 /** Moves leadership off a leaving member in a way that its etcd version supports. `present` includes that member. */
-function planHandover(world: World, change: Change, name: string, present: readonly ObservedMember[]): LeaderHandover {
-  const nothing = { steps: [], stopped: false, note: "" };
+function planLeaderHandover(
+  world: World,
+  change: Change,
+  name: string,
+  present: readonly ObservedMember[],
+): LeaderHandover {
+  const noHandover = { steps: [], stopped: false, note: "" };
   const member = present.find((candidate) => candidate.name === name);
   const facts = leavingMasterFacts(world, change, name);
   // A stopped member cannot hand over leadership. Its removal waits until another member is the leader.
-  if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return nothing;
+  if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return noHandover;
   const to = present.find((candidate) => candidate.healthy && staysAs(candidate.name, change, "etcd"));
   const { etcdctl = "", status } = facts.etcd ?? {};
-  const without = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
+  const tooOld = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
     ([, version]) => !hasMoveLeader(version),
   );
-  if (without === undefined && to !== undefined) return { ...nothing, steps: [moveLeaderStep(name, member.id, to)] };
+  if (tooOld === undefined && to !== undefined) return { ...noHandover, steps: [moveLeaderStep(name, member.id, to)] };
   const others = quorumState(present.filter((candidate) => candidate !== member)).healthy;
-  if (others < quorumState(present).quorum) return { ...nothing, note: ", which ends its leadership" };
+  if (others < quorumState(present).quorum) return { ...noHandover, note: ", which ends its leadership" };
   return {
-    steps: [stopLeaderStep(name, facts, member.id, (without ?? ["etcd", "there"]).join(" "))],
+    steps: [stopLeaderStep(name, facts, member.id, (tooOld ?? ["etcd", "there"]).join(" "))],
     stopped: true,
     note: "",
   };
@@ -142,19 +161,19 @@ const moveLeaderStep = (host: string, member: string, to: ObservedMember): Step 
   commands: [sh`etcdctl move-leader ${to.id}`],
 });
 
-function stopLeaderStep(host: string, facts: MasterFacts, member: string, without: string): Step {
+function stopLeaderStep(host: string, facts: MasterFacts, member: string, tooOld: string): Step {
   const [what, how, commands] = hasEtcdService(facts)
-    ? ["service", "stopped and disabled", serviceOffCommands]
+    ? ["service", "stopped and disabled", disableEtcdCommands]
     : ["pod", "etcd.yaml to disabled/", disableManifestCommands(etcdPod.manifest)];
-  const title = `etcd ${what} off before its member is removed, since it leads and ${without} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
+  const title = `etcd ${what} off before its member is removed, since it leads and ${tooOld} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
   return { do: "stop-leader", host, member, title, commands };
 }
 
-function planEtcdOff(world: World, change: Change, host: string, stopped: boolean): Step[] {
+function planEtcdStop(world: World, change: Change, host: string, stopped: boolean): Step[] {
   const facts = leavingMasterFacts(world, change, host);
   if (facts === undefined) return [];
   return [
-    ...(stopped ? [] : etcdOffSteps(facts, host)),
+    ...(stopped ? [] : disableEtcdSteps(facts, host)),
     ...(change.settings.etcd.purge && facts.etcdData ? [setAsideStep(host)] : []),
   ];
 }
@@ -188,7 +207,7 @@ function dropFromInitialCluster(
   identity: HostIdentity,
   reader: ConfReader,
 ): ReturnType<typeof dropMember> {
-  const urls = initialCluster(conf, reader)
+  const urls = parseInitialCluster(conf, reader)
     .filter((entry) => isAddressOf(identity, hostAndPort(entry.url)?.host ?? ""))
     .map((entry) => entry.url);
   return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
@@ -199,7 +218,7 @@ export const planEtcdConfReturn: Planner = (world, change) =>
   Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);
     const list: ListReturn = {
-      ...initialClusterEditor(reader, world, asJoining(change)),
+      ...initialClusterEditor(reader, world, asRejoining(change)),
       where: "ETCD_INITIAL_CLUSTER (etcd is not restarted)",
       role: "etcd",
     };

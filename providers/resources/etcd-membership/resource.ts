@@ -21,7 +21,7 @@ import { bracketIpv6 } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { joinMember } from "./apply-join.ts";
-import { planConfEdits, planMembership, unprovedRemoval } from "./plan.ts";
+import { planConfEdits, planMembership, findRemovalProblem } from "./plan.ts";
 
 const planMembers: Planner = (world, change) =>
   noHostLeaves(change) && incomingMembers(change).length > 0
@@ -39,19 +39,19 @@ export const etcdMembership = {
   list: "members",
   plan: planMembers,
   summarize: (steps, _world, change) => {
-    const gone = steps.flatMap((step) =>
+    const removed = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${formatHosts([step.of], change)})`] : [],
     );
     const joining = steps.filter((step) => step.do === "join-member");
     if (joining.length > 0)
       return { what: "etcd", on: `join ${formatStepHosts(joining, change)}, wait until it is as far as the others` };
-    return { what: "etcd", on: gone.length > 0 ? `remove member ${gone.join(", ")}` : (steps[0]?.title ?? "") };
+    return { what: "etcd", on: removed.length > 0 ? `remove member ${removed.join(", ")}` : (steps[0]?.title ?? "") };
   },
   removals: () => [{ from: "the cluster", plan: planMembers }],
   actions: {
     "move-leader": { apply: moveLeader, changes: "members" },
     "stop-leader": { apply: stopLeader },
-    "remove-member": { apply: removeMember, whyUnverified: unprovedRemoval, changes: "members" },
+    "remove-member": { apply: removeMember, whyUnverified: findRemovalProblem, changes: "members" },
     "stop-etcd-service": { apply: stopEtcdService, settleSeconds: 60, changes: "members" },
     "set-aside-data": { apply: setAsideData, changes: "host" },
     "join-member": { apply: joinMember, settleSeconds: 60 },
@@ -65,7 +65,7 @@ export const etcdMembership = {
     const healthy = Object.keys(members).every(
       (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
     );
-    const mayFail = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - membersDown(change).length);
-    return healthy ? { etcd: { members, leader, faultTolerance: mayFail } } : {};
+    const tolerance = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - membersDown(change).length);
+    return healthy ? { etcd: { members, leader, faultTolerance: tolerance } } : {};
   },
 } satisfies ResourceDefinition<{ members: HostAddresses }, Pick<OutputsAfterReturn, "etcd">>;

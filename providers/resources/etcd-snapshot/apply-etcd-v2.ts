@@ -4,11 +4,11 @@ import type { StoredCopy } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
 import { gunzipped } from "../../backup/store/open-archive.ts";
 import { readEntries } from "../../backup/store/tar-entries.ts";
-import { checkCounts, orDiscard, parseAnswer } from "../../backup/store/verify-copy.ts";
-import { parseCounted, parseSizeAndHash } from "../../cluster/archive/script.ts";
+import { checkCounts, discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
+import { parseArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
 import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
-import { backupPlace } from "../../formats/backup-names.ts";
+import { backupLocation } from "../../formats/backup-names.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
 export interface V2BackupOptions extends BackupOptions {
@@ -24,23 +24,23 @@ const v2RestoreCommands = [
 
 /** Call this before the v3 snapshot, whose database must not be older than the v2 backup. `deadline` is in seconds. */
 export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
-  const place = backupPlace("etcd-v2", host.name, options);
+  const place = backupLocation("etcd-v2", host.name, options);
   options.say(`${host.name}: backing up etcd's v2 store`);
   const what = `backing up etcd's v2 store as ${place.path}`;
-  return orDiscard(host, place, async () => {
+  return discardOnFailure(host, place, async () => {
     const { stdout } = await host.run(v2BackupScript(place, options), { what, deadline });
-    const landed = parseAnswer(host, what, () => parseSizeAndHash(stdout));
-    const counted = parseAnswer(host, what, () => parseCounted(stdout));
-    return fetchBackup(host, options, "etcd-v2", place, landed, async (arrival) => {
-      const here = { entries: 0, files: 0 };
+    const saved = parseHostOutput(host, what, () => parseSizeAndHash(stdout));
+    const counted = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
+    return fetchBackup(host, options, "etcd-v2", place, saved, async (arrival) => {
+      const localCounts = { entries: 0, files: 0 };
       await readEntries(gunzipped(await arrival.open()), {
         each: ({ type }) => {
-          here.entries += 1;
-          if (type !== "folder") here.files += 1;
+          localCounts.entries += 1;
+          if (type !== "folder") localCounts.files += 1;
         },
       });
-      checkCounts(host, place, here, counted);
-      return { entries: here.entries, restore: v2RestoreCommands };
+      checkCounts(host, place, localCounts, counted);
+      return { entries: localCounts.entries, restore: v2RestoreCommands };
     });
   });
 }

@@ -1,24 +1,24 @@
 /** Verifies a snapshot by restoring it into a temporary etcd and comparing its key count with the live cluster's. */
 import type { Readable } from "node:stream";
-import type { Rehearsal } from "../../backup/snapshot-record.ts";
+import type { TestRestore } from "../../backup/snapshot-record.ts";
 import {
-  type RehearsalPrograms,
+  type TestRestorePrograms,
   chooseEtcd,
   etcdBinariesScript,
   parseEtcdBinaries,
 } from "../../cluster/etcd/binaries.ts";
 import {
-  parseRehearsed,
-  rehearsalExitCodes,
-  rehearsalLimits,
-  rehearsalScript,
+  parseTestRestoreOutput,
+  testRestoreExitCodes,
+  testRestoreLimits,
+  testRestoreScript,
 } from "../../cluster/etcd/test-restore-script.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
 
-export interface RehearsalOptions {
+export interface TestRestoreOptions {
   /** Where the test restore runs. `nowhere` means that it is disabled in the configuration. */
   on: "this machine" | ScriptRunner | "nowhere";
   /** Opens the local copy of the snapshot, decrypted. */
@@ -38,76 +38,85 @@ export interface RehearsalOptions {
  * Restores the snapshot and counts its keys. If this machine has no suitable etcd, the result's `why` explains the fix.
  * @throws RemoteError if the restore fails or differs, or a configured host lacks etcd; Refusal for invalid options
  */
-export async function rehearse(options: RehearsalOptions): Promise<Rehearsal> {
+export async function testRestore(options: TestRestoreOptions): Promise<TestRestore> {
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
   const runner = options.on === "this machine" ? thisMachine : options.on;
-  const looked = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
-  const etcd = chooseEtcd(parseEtcdBinaries(looked.stdout), options.clusterVersion, runner.name);
-  if ("why" in etcd) return withoutEtcd(runner, etcd.why);
+  const binaries = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
+  const etcd = chooseEtcd(parseEtcdBinaries(binaries.stdout), options.clusterVersion, runner.name);
+  if ("why" in etcd) return handleMissingEtcd(runner, etcd.why);
   options.say(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
-  const result = await runRehearsal(runner, etcd, options);
-  const restored = { ...readRehearsed(runner, result), where: runner.name };
-  mustEqualLive(runner, options, restored);
+  const result = await runTestRestore(runner, etcd, options);
+  const restored = { ...readRestoreResult(runner, result), where: runner.name };
+  requireMatchesLive(runner, options, restored);
   return { rehearsed: true, ...restored, seconds: Math.round(result.took / 100) / 10 };
 }
 
 /** A missing etcd is an error only on a host that the user configured for the test restore. */
-function withoutEtcd(runner: ScriptRunner, why: string): Rehearsal {
+function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
   if (runner === thisMachine)
-    return { rehearsed: false, why: `${why}, or set backup.rehearsal.host to a machine that has it` };
-  throw rehearsalError(runner, why, "or take backup.rehearsal out, to rehearse on this machine, or set it to false");
+    return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has it` };
+  throw testRestoreError(
+    runner,
+    reason,
+    "or take backup.rehearsal out, to rehearse on this machine, or set it to false",
+  );
 }
 
-const rehearsalTask = "rehearsing the restore of the snapshot";
+const testRestoreTask = "rehearsing the restore of the snapshot";
 
-function rehearsalError(
+function testRestoreError(
   runner: ScriptRunner,
   seen: string,
   remedy: string,
   more: { output?: string; exit?: number } = {},
 ): RemoteError {
-  return new RemoteError({ host: runner.name, what: rehearsalTask, outcome: "failed", seen, remedy, ...more });
+  return new RemoteError({ host: runner.name, what: testRestoreTask, outcome: "failed", seen, remedy, ...more });
 }
 
-async function runRehearsal(
+async function runTestRestore(
   runner: ScriptRunner,
-  etcd: RehearsalPrograms,
-  options: RehearsalOptions,
+  etcd: TestRestorePrograms,
+  options: TestRestoreOptions,
 ): Promise<CommandResult> {
-  const script = rehearsalScript({ ...etcd, bytes: options.bytes, sha256: options.sha256, revision: options.revision });
-  const deadline = rehearsalLimits(options.bytes).whole;
-  const result = await runner.run(script, { what: rehearsalTask, deadline, stdin: options.open, ok: "any" });
+  const script = testRestoreScript({
+    ...etcd,
+    bytes: options.bytes,
+    sha256: options.sha256,
+    revision: options.revision,
+  });
+  const deadline = testRestoreLimits(options.bytes).whole;
+  const result = await runner.run(script, { what: testRestoreTask, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
-  const remedy = rehearsalRemedy(result.code, etcd.version, options.clusterVersion);
-  throw rehearsalError(runner, `exit ${result.code}`, remedy, { output: result.stderr, exit: result.code });
+  const remedy = testRestoreRemedy(result.code, etcd.version, options.clusterVersion);
+  throw testRestoreError(runner, `exit ${result.code}`, remedy, { output: result.stderr, exit: result.code });
 }
 
-function rehearsalRemedy(code: number, version: string, cluster: string): string {
-  if (code !== rehearsalExitCodes.restore && code !== rehearsalExitCodes.serve)
+function testRestoreRemedy(code: number, version: string, cluster: string): string {
+  if (code !== testRestoreExitCodes.restore && code !== testRestoreExitCodes.serve)
     return "mend what the last line says, or set backup.rehearsal to false";
-  const later = version.split(".")[1] !== cluster.split(".")[1];
-  return later
+  const isOtherVersion = version.split(".")[1] !== cluster.split(".")[1];
+  return isOtherVersion
     ? `etcd ${version} did not restore the snapshot of an etcd ${cluster}: put an etcd ${cluster.split(".").slice(0, 2).join(".")} there, or set backup.rehearsal to false`
     : `etcd ${version} did not restore the snapshot of an etcd ${cluster}: take the snapshot again; if it happens again, look at the member's disk`;
 }
 
-function readRehearsed(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseRehearsed> {
+function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {
   try {
-    return parseRehearsed(stdout);
+    return parseTestRestoreOutput(stdout);
   } catch (cause) {
     if (!(cause instanceof Refusal)) throw cause;
-    throw rehearsalError(runner, cause.message, "look at that machine's etcd and etcdctl");
+    throw testRestoreError(runner, cause.message, "look at that machine's etcd and etcdctl");
   }
 }
 
-function mustEqualLive(
+function requireMatchesLive(
   runner: ScriptRunner,
-  options: RehearsalOptions,
+  options: TestRestoreOptions,
   restored: { revision: string; keys: number },
 ): void {
   const remedy =
     "this snapshot would not bring the cluster back; take it again, from another member if it happens again";
-  const differs = (text: string): RemoteError => rehearsalError(runner, text, remedy);
+  const differs = (text: string): RemoteError => testRestoreError(runner, text, remedy);
   if (restored.revision !== options.revision)
     throw differs(`the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`);
   if (restored.keys !== options.keys)

@@ -6,17 +6,17 @@ import { createHash } from "node:crypto";
 import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
-import type { Rehearsal, SnapshotRecord } from "../../backup/snapshot-record.ts";
+import type { TestRestore, SnapshotRecord } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
 import { type ReceivedFile, megabytes } from "../../backup/store/receive.ts";
-import { orDiscard, parseAnswer } from "../../backup/store/verify-copy.ts";
-import { linesByWord, parseSizeAndHash } from "../../cluster/archive/script.ts";
+import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
+import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
 import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { type BackupPlace, backupPlace } from "../../formats/backup-names.ts";
+import { type BackupLocation, backupLocation } from "../../formats/backup-names.ts";
 import {
   type EndpointStatus,
   parseCount,
@@ -28,7 +28,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { takeV2Backup } from "./apply-etcd-v2.ts";
-import { type RehearsalOptions, rehearse } from "./apply-test-restore.ts";
+import { type TestRestoreOptions, testRestore } from "./apply-test-restore.ts";
 
 /** The number of revisions by which a snapshot may be behind the live member. */
 const maxRevisionLag = 10_000n;
@@ -43,7 +43,7 @@ export interface SnapshotOptions extends BackupOptions {
   liveRevision: string;
   /** Whether to back up the v2 store too. */
   v2: boolean;
-  rehearsal: RehearsalOptions["on"];
+  rehearsal: TestRestoreOptions["on"];
 }
 
 /** Seconds to save, move and hash the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
@@ -54,29 +54,40 @@ const savingDeadline = 1800;
  * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
-  const unsafe = (why: string): Refusal => new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${why}`);
+  const unsafe = (reason: string): Refusal => new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${reason}`);
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
     throw unsafe(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
   if (!/^\d+$/.test(options.liveRevision)) throw unsafe(`"${options.liveRevision}" is no revision to compare it with`);
-  const place = backupPlace("etcd-snapshot", host.name, options);
-  const member = await askEndpointStatus(host, options);
+  const place = backupLocation("etcd-snapshot", host.name, options);
+  const member = await queryEndpointStatus(host, options);
   const v2 = options.v2 ? await takeV2Backup(host, options, savingDeadline) : null;
   const takenAt = new Date().toISOString();
-  const record = await orDiscard(host, place, async (): Promise<SnapshotRecord> => {
+  const record = await discardOnFailure(host, place, async (): Promise<SnapshotRecord> => {
     options.say(`${host.name}: saving etcd's snapshot from ${options.endpoint} (${options.via})`);
     const taken = (await saveSnapshot(host, options, place)) ?? (await saveSnapshotAgain(host, options, place));
     const { revision, keys, liveKeys } = taken;
-    mustNotLag(host, options, revision, await askEndpointStatus(host, options));
+    requireNoLag(host, options, revision, await queryEndpointStatus(host, options));
     const members = await listSnapshotMembers(host, options);
     options.say(`${host.name}: revision ${revision} saved, ${megabytes(taken.bytes)}; copying it here`);
-    let rehearsal: Rehearsal = { rehearsed: false, why: "not yet" };
+    let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
     const copy = await fetchBackup(host, options, "etcd-snapshot", place, taken, async (arrival) => {
-      await proveSnapshot(host, place.path, arrival);
+      await verifySnapshotCopy(host, place.path, arrival);
       const { clusterId, memberId, version } = member;
-      const snapshot = { open: () => openWhenRead(arrival.open), bytes: arrival.bytes, sha256: taken.sha256, revision };
+      const snapshot = {
+        open: () => streamFromAsync(arrival.open),
+        bytes: arrival.bytes,
+        sha256: taken.sha256,
+        revision,
+      };
       const say = (text: string) => options.say(`${host.name}: ${text}`);
-      rehearsal = await rehearse({ ...snapshot, on: options.rehearsal, keys: liveKeys, clusterVersion: version, say });
-      say(describeRehearsal(rehearsal));
+      rehearsal = await testRestore({
+        ...snapshot,
+        on: options.rehearsal,
+        keys: liveKeys,
+        clusterVersion: version,
+        say,
+      });
+      say(describeTestRestore(rehearsal));
       const from = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return { ...from, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(taken.sha256) };
     });
@@ -87,7 +98,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
 }
 
 /** Wraps a stream that opens asynchronously, so that the caller gets a `Readable` immediately. */
-function openWhenRead(open: () => Promise<Readable>): Readable {
+function streamFromAsync(open: () => Promise<Readable>): Readable {
   const through = new PassThrough();
   open()
     .then((source) => pipeline(source, through))
@@ -107,11 +118,11 @@ interface SavedSnapshot {
 async function saveSnapshot(
   host: RemoteHost,
   options: SnapshotOptions,
-  place: BackupPlace,
+  place: BackupLocation,
 ): Promise<SavedSnapshot | undefined> {
   const what = `saving etcd's snapshot as ${place.path}`;
   const { stdout } = await host.run(snapshotScript(place, options), { what, deadline: savingDeadline });
-  const taken = parseAnswer(host, what, () => parseSaved(stdout));
+  const taken = parseHostOutput(host, what, () => parseSavedSnapshot(stdout));
   const liveKeys = await countLiveKeys(host, options, taken.revision);
   return liveKeys === undefined ? undefined : { ...taken, liveKeys };
 }
@@ -119,7 +130,7 @@ async function saveSnapshot(
 async function saveSnapshotAgain(
   host: RemoteHost,
   options: SnapshotOptions,
-  place: BackupPlace,
+  place: BackupLocation,
 ): Promise<SavedSnapshot> {
   options.say(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
   const again = await saveSnapshot(host, options, place);
@@ -143,7 +154,7 @@ async function countLiveKeys(
     ok: "any",
   });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
-  if (code === 0) return parseAnswer(host, what, () => parseCount(stdout)).count;
+  if (code === 0) return parseHostOutput(host, what, () => parseCount(stdout)).count;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: `exit ${code}`, exit: code, output: stderr });
 }
 
@@ -157,46 +168,46 @@ async function listSnapshotMembers(
     what,
     deadline: 30,
   });
-  const members = parseAnswer(host, what, () => parseMembers(stdout));
+  const members = parseHostOutput(host, what, () => parseMembers(stdout));
   return members.map(({ id, name, peerURLs }) => ({ id, name, peerURLs }));
 }
 
-function describeRehearsal(rehearsal: Rehearsal): string {
+function describeTestRestore(rehearsal: TestRestore): string {
   if (!rehearsal.rehearsed) return `the restore is NOT rehearsed: ${rehearsal.why}`;
   const { where, etcd, keys, revision, seconds } = rehearsal;
   return `restored on ${where} by etcd ${etcd} in ${seconds} s: ${keys} keys at revision ${revision}, as in the live cluster`;
 }
 
-function parseSaved(stdout: string): { bytes: number; sha256: string; revision: string; keys: number } {
-  const { revision, keys } = parseSnapshotStatus(linesByWord(stdout).get("status")?.[0] ?? "");
+function parseSavedSnapshot(stdout: string): { bytes: number; sha256: string; revision: string; keys: number } {
+  const { revision, keys } = parseSnapshotStatus(groupLinesByKey(stdout).get("status")?.[0] ?? "");
   return { ...parseSizeAndHash(stdout), revision, keys };
 }
 
 /** Fails quickly if the member is down, whereas `snapshot save` would wait until its deadline. */
-async function askEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
+async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
   const what = `asking etcd at ${options.endpoint} for its status`;
   const { stdout } = await host.ask(etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options), {
     what,
     deadline: 30,
   });
-  const [status] = parseAnswer(host, what, () => parseEndpointStatus(stdout));
+  const [status] = parseHostOutput(host, what, () => parseEndpointStatus(stdout));
   if (status !== undefined) return status;
   const remedy = "see whether its etcd runs, and take the snapshot from a healthy member";
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "it gave none", remedy });
 }
 
 /** The snapshot must include everything written before it was requested, and must not be far behind the live member. */
-function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string, now: EndpointStatus): void {
-  const wrong = (seen: string, remedy: string) =>
+function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: string, live: EndpointStatus): void {
+  const lagError = (seen: string, remedy: string) =>
     new RemoteError({ host: host.name, what: "verifying etcd's snapshot", outcome: "failed", seen, remedy });
   if (BigInt(revision) < BigInt(options.liveRevision))
-    throw wrong(
+    throw lagError(
       `it holds revision ${revision}, the cluster was already at ${options.liveRevision}`,
       "this member lags; take the snapshot from the one with the highest revision",
     );
-  if (BigInt(now.revision) - BigInt(revision) > maxRevisionLag)
-    throw wrong(
-      `it holds revision ${revision}, the member is at ${now.revision} by now`,
+  if (BigInt(live.revision) - BigInt(revision) > maxRevisionLag)
+    throw lagError(
+      `it holds revision ${revision}, the member is at ${live.revision} by now`,
       "see what writes so much, and run this again",
     );
 }
@@ -208,20 +219,20 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
     endpoint,
     via,
     ...(pod === undefined ? {} : { pod }),
-    rehearsal: rehearsalPlace(context),
+    rehearsal: testRestoreTarget(context),
     liveRevision: revision,
     v2,
   });
 }
 
-function rehearsalPlace({ session, change }: StepContext): RehearsalOptions["on"] {
+function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions["on"] {
   const { rehearsal } = change.settings.backup;
   if (typeof rehearsal === "boolean") return rehearsal ? "this machine" : "nowhere";
   return session.host(rehearsal.host, rehearsal.address);
 }
 
 /** Describes what is wrong with a snapshot, if anything. A valid one has whole pages, followed by their SHA-256. */
-export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
+export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
   const hash = createHash("sha256");
   let size = 0;
   let end = Buffer.alloc(0);
@@ -237,10 +248,10 @@ export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string
 }
 
 /** @throws RemoteError if the local copy is not a complete snapshot */
-async function proveSnapshot(host: RemoteHost, path: string, arrival: ReceivedFile): Promise<void> {
-  const flaw = await snapshotFlaw((await arrival.open()) as AsyncIterable<Buffer>);
-  if (flaw === undefined) return;
+async function verifySnapshotCopy(host: RemoteHost, path: string, arrival: ReceivedFile): Promise<void> {
+  const problem = await findSnapshotProblem((await arrival.open()) as AsyncIterable<Buffer>);
+  if (problem === undefined) return;
   const remedy = "take it again; if it happens again, look at that host's disk";
   const what = `verifying the copy of ${path}`;
-  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: flaw, remedy });
+  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: problem, remedy });
 }

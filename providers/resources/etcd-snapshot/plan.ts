@@ -2,7 +2,7 @@
 import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { isEmptiedMaster } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
-import { drillProgramNames, keptProgramsFolder } from "../../cluster/drill/programs.ts";
+import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import {
@@ -16,7 +16,7 @@ import {
 import { leavingMasterFacts, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { isEtcdApart } from "../../formats/roles.ts";
+import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -52,7 +52,7 @@ export const planSnapshot: Planner = (world, change) => {
   const leaving = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
     if (facts === undefined || (leavesAs(host, change, "master") && isEmptiedMaster(facts))) return false;
-    return facts.files.etcdConf !== undefined || !isEtcdApart(stayingHosts(change));
+    return facts.files.etcdConf !== undefined || !hasSeparateEtcd(stayingHosts(change));
   });
   const configs = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = best.etcd;
@@ -69,7 +69,7 @@ export const planSnapshot: Planner = (world, change) => {
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${scope}; ${describePlannedRehearsal(change)}${named || !staysAs(best.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
+      title: `${scope}; ${describePlannedTestRestore(change)}${named || !staysAs(best.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
       commands: [
         `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/… (${describeEtcdctlPlace(via, pod)})`,
       ],
@@ -83,7 +83,7 @@ function describeEtcdctlPlace(via: EtcdctlVia, pod: string): string {
   return via === "master-exec" ? "in the etcd pod, by master-exec" : `in the pod ${pod}, by oc exec`;
 }
 
-function describePlannedRehearsal({ settings }: Change): string {
+function describePlannedTestRestore({ settings }: Change): string {
   const { rehearsal } = settings.backup;
   if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
   const where = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
@@ -97,7 +97,7 @@ export function planDrill(world: World, change: Change): Step[] {
   if (!drill || master === undefined) return [];
   const from =
     programs === undefined
-      ? `copied from the hosts to ${archive}/${keptProgramsFolder}/ unless they are there`
+      ? `copied from the hosts to ${archive}/${programCacheFolder}/ unless they are there`
       : `from ${programs}`;
   return [
     {

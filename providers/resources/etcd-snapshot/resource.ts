@@ -67,7 +67,7 @@ export const etcdSnapshot = {
     prune: { apply: applyPrune, changes: "nothing" },
   },
   remember: (records, { snapshot, configs = {}, pending }) => ({
-    snapshot: snapshotAmong(records) ?? snapshot,
+    snapshot: findSnapshotRecord(records) ?? snapshot,
     configs: { ...withoutLostRecords(configs, pending), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes) => {
@@ -89,7 +89,7 @@ export const etcdSnapshot = {
 } satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &
   KeepsFiles<SnapshotOutputs>;
 
-function snapshotAmong(records: readonly StepRecord[]): StoredSnapshot | undefined {
+function findSnapshotRecord(records: readonly StepRecord[]): StoredSnapshot | undefined {
   const [snapshot, drill] = ["snapshot", "drill"].map((kind) => records.find(({ step }) => step.do === kind)?.record);
   return snapshot && { ...(snapshot as StoredSnapshot), ...(drill && { drill }) };
 }

@@ -1,10 +1,10 @@
 /** Restarts flanneld without restarting docker. A master must be healthy again before the next host is changed. */
 import { unitCommand } from "../../cluster/commands.ts";
-import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
-import { judgeRestart, restartAloneScript, restartAloneSeconds } from "../../cluster/flannel-restart.ts";
+import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
+import { evaluateFlannelRestart, flannelRestartScript, flannelRestartSeconds } from "../../cluster/flannel-restart.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
-import { masterFacts } from "../../cluster/master/facts.ts";
+import { parseMasterFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
@@ -15,21 +15,21 @@ import { queryHost } from "../../remote/host/host.ts";
 
 export async function restartFlannel(context: StepContext, step: Step<"restart-flannel">): Promise<void> {
   const { host: name, spares = [] } = step;
-  if (spares.length === 0) await restartPlainly(context, name);
+  if (spares.length === 0) await restartWithSystemctl(context, name);
   else {
     const host = remoteHostOf(context, name);
-    const { stdout } = await host.run(restartAloneScript(spares), {
+    const { stdout } = await host.run(flannelRestartScript(spares), {
       what: "restarting flanneld",
-      deadline: restartAloneSeconds,
+      deadline: flannelRestartSeconds,
     });
-    const { harm, failed } = judgeRestart(stdout, spares);
+    const { harm, failed } = evaluateFlannelRestart(stdout, spares);
     if (harm !== undefined) throw new FatalHostError(`${name}: ${harm}`);
     if (failed !== undefined) throw new Error(`${name}: ${failed}`);
   }
   if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
 }
 
-async function restartPlainly(context: StepContext, name: string): Promise<void> {
+async function restartWithSystemctl(context: StepContext, name: string): Promise<void> {
   const host = remoteHostOf(context, name);
   await host.run(unitCommand("restart", "flanneld"), { what: "restarting flanneld", deadline: 90 });
   await pollUntilDone(context, `${name}: flanneld active`, 30, async () => {
@@ -47,11 +47,11 @@ async function awaitMasterHealth(context: StepContext, name: string): Promise<vo
 part ready ready
 ${etcdShell(host.address)}
 value via $via
-${etcdQuestions}`);
+${etcdQueries}`);
   const what = `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`;
   await pollUntilDone(context, what, 120, async () => {
     const options = { what: "asking etcd and the API", deadline: 90 };
-    const facts = await queryHost(host, script, options, masterFacts);
+    const facts = await queryHost(host, script, options, parseMasterFacts);
     if (!isReachable(facts)) return { seen: facts.unreachable };
     const { etcd, etcdSeen, readiness: api } = facts;
     if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };

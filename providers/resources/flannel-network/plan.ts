@@ -3,7 +3,7 @@ import { flannelSteps } from "../../actions/plan-flannel.ts";
 import type { NodeFacts } from "../../cluster/master/facts.ts";
 import { hasOperation, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type ListReturn, clientUrlBeside, incomingMembers, listReturnStep } from "../../engine/model/joining.ts";
+import { type ListReturn, clientUrlToAdd, incomingMembers, listReturnStep } from "../../engine/model/joining.ts";
 import {
   type ListEditor,
   editedList,
@@ -12,7 +12,7 @@ import {
   noHostEverLeft,
   requireMasterFacts,
 } from "../../engine/model/planner.ts";
-import { asJoining } from "../../engine/model/returns.ts";
+import { asRejoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
@@ -33,7 +33,7 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** Describes what is wrong on the host after flanneld's restart. On a master, etcd and the API are checked too. */
-export function flannelNotWell(step: Step<"restart-flannel">, world: World, change: Change): string | undefined {
+export function findFlannelProblem(step: Step<"restart-flannel">, world: World, change: Change): string | undefined {
   const facts = world.hosts[step.host] ?? world.nodes[step.host];
   if (!isReachable(facts)) return "it cannot be asked";
   if (facts.flanneld?.active !== true) return "flanneld is not active";
@@ -70,7 +70,7 @@ export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
 export const endpointsEditor = (world: World, change: Change): ListEditor => ({
-  add: (text, name) => addEndpoint(text, (urls) => clientUrlBeside(urls, name, world, change)),
+  add: (text, name) => addEndpoint(text, (urls) => clientUrlToAdd(urls, name, world, change)),
   drop: (text, name) => dropEndpoint(text, identityOf(name, change)),
 });
 
@@ -80,17 +80,21 @@ function endpointsStep(host: string, file: FileFacts, world: World, change: Chan
 }
 
 export const planFlannelReturn: Planner = (world, change) => {
-  const list: ListReturn = { ...endpointsEditor(world, asJoining(change)), where: "the etcd endpoints", role: "etcd" };
+  const list: ListReturn = {
+    ...endpointsEditor(world, asRejoining(change)),
+    where: "the etcd endpoints",
+    role: "etcd",
+  };
   const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
   return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
 };
 
 /** Refuses to retire a node before an `up` has recorded its identity. @param listed the nodes in the stored state */
-export function refuseUnlearntNodes(listed: HostAddresses, settings: Settings): Refusal[] {
+export function refuseUnrecordedNodes(listed: HostAddresses, settings: Settings): Refusal[] {
   const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
-  const words = new Set(declared.map(canonicalAddress));
+  const declaredKeys = new Set(declared.map(canonicalAddress));
   const missing = Object.entries(listed).flatMap(([name, address]) =>
-    [name, address].some((word) => words.has(canonicalAddress(word))) ? [] : [name],
+    [name, address].some((key) => declaredKeys.has(canonicalAddress(key))) ? [] : [name],
   );
   if (!settings.retireNodes || missing.length === 0) return [];
   const text = `${truncatedList(missing, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;

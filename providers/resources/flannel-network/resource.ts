@@ -8,7 +8,7 @@ import { pluralize } from "../../engine/pages/layout.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
-import { flannelNotWell, planFlannel, refuseUnlearntNodes, unreachableNodes } from "./plan.ts";
+import { findFlannelProblem, planFlannel, refuseUnrecordedNodes, unreachableNodes } from "./plan.ts";
 
 export const flannelNetwork = {
   type: "FlannelNetwork",
@@ -20,12 +20,12 @@ export const flannelNetwork = {
   extraFacts: ["nodes"],
   plan: planFlannel,
   refuses: ({ settings }, olds, { decision }) =>
-    decision?.knewNodes === false ? refuseUnlearntNodes(olds.nodes ?? {}, settings) : [],
+    decision?.knewNodes === false ? refuseUnrecordedNodes(olds.nodes ?? {}, settings) : [],
   summarize: (steps) => ({
     what: "flannel",
     on: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
   }),
   removals: () => [{ from: "the cluster", plan: planFlannel }],
-  actions: { "restart-flannel": { apply: restartFlannel, whyUnverified: flannelNotWell, changes: "host" } },
+  actions: { "restart-flannel": { apply: restartFlannel, whyUnverified: findFlannelProblem, changes: "host" } },
   unreachableHosts: unreachableNodes,
 } satisfies ResourceDefinition<{ nodes: HostAddresses }> & VisitsNodes<{ nodes: HostAddresses }>;

@@ -29,11 +29,11 @@ export const planHostsCleanup: Planner = (world, change) => {
     const title = `delete the entries of ${truncatedList(names, 5)}`;
     return [{ ...fileEditStep(host, { before: file, after }, title, names), apart: true }];
   });
-  return [...edits, ...planRecord(world, change)];
+  return [...edits, ...planCleanupRecord(world, change)];
 };
 
 /** Records the cleanup so that it runs only once. An entry added later, for a new machine of that name, is kept. */
-function planRecord({ hostsCleanup }: World, change: Change): Step[] {
+function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
   const { ready = [], files = {} } = hostsCleanup ?? {};
   const [host] = stayingMasters(change);
   if (host === undefined || ready.length === 0 || !Object.values(files).every((facts) => isReachable(facts))) return [];

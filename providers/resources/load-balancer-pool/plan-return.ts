@@ -12,7 +12,7 @@ import type { HostIdentity } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type KnownLines, knownLinesOf } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, recordServerLines } from "../../formats/haproxy/remembered-lines.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
@@ -28,25 +28,27 @@ export const planPoolsReturn: Planner = (world, change) => {
   return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
     const lines = formerLines(balancer, world, change);
     const { step, missing } = planBalancerReturn({ ...world, hosts }, after, balancer, lines, names);
-    for (const [name, why] of Object.entries(missing))
+    for (const [name, reason] of Object.entries(missing))
       if (!isNodeRestored(name, world, change))
         throw new Refusal(
           "server-line-missing",
-          `${name} cannot be put back into the pools of ${balancer}: ${why}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
+          `${name} cannot be put back into the pools of ${balancer}: ${reason}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
           { about: `${name} ${balancer}` },
         );
     const putBack = (name: string): Step => putBackStep(name, balancer, change);
     // This run disables a new machine in the file. That is undone first, so the file has the text that the edit
     // expects.
-    const keptOut = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
+    const disabledByThisRun = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
     // A killed run may have left a master disabled.
-    const leftOut = names.filter((name) => !keptOut.includes(name) && isOutOfPool(world, after, balancer, name));
-    return [...keptOut.map(putBack), ...(step ? [step] : []), ...leftOut.map(putBack)];
+    const disabledEarlier = names.filter(
+      (name) => !disabledByThisRun.includes(name) && isOutOfPool(world, after, balancer, name),
+    );
+    return [...disabledByThisRun.map(putBack), ...(step ? [step] : []), ...disabledEarlier.map(putBack)];
   });
 };
 
 /** Finds the masters' former server lines in the newest version of each file that lists the most of these masters. */
-function formerLines(balancer: string, world: World, change: Change): KnownLines {
+function formerLines(balancer: string, world: World, change: Change): RecordedLines {
   const facts = requireBalancerFacts(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
   const former = facts.config.withTexts(({ path, text }) => {
@@ -61,5 +63,5 @@ function formerLines(balancer: string, world: World, change: Change): KnownLines
     const counts = texts.map(countMasters);
     return texts[counts.indexOf(Math.max(...counts))] ?? text;
   });
-  return knownLinesOf(former, identities);
+  return recordServerLines(former, identities);
 }

@@ -13,12 +13,12 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type KnownLines, knownLinesOf, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, recordServerLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { withRole } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Returns one message for each remaining master whose lost server lines cannot be restored. */
-export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
+export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: RecordedLines): string[] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return [];
   return stayingMasters(change).flatMap((name) => {
@@ -38,7 +38,7 @@ export function unrestorableLines(world: World, change: Change, balancer: string
  * Returns the server lines to store in the state, or the previous lines if the file cannot be parsed. A leaving host's
  * lines are kept until its retirement has finished, because they may be restored after a blocked drain.
  */
-export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
+export function rememberedLines(world: World, change: Change, balancer: string, before: RecordedLines): RecordedLines {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return before;
   // A leaving master that remains a load balancer still counts as a master here.
@@ -46,12 +46,12 @@ export function rememberedLines(world: World, change: Change, balancer: string, 
     stayingHosts(change),
     (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
   );
-  const stays = { ...leavingHosts(change), ...others };
-  const names = Object.keys(withRole(stays, "master"));
+  const hosts = { ...leavingHosts(change), ...others };
+  const names = Object.keys(withRole(hosts, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
   // While any line is missing from the file, keep the stored lines, so that its position is not forgotten.
-  const whole = names.every(
-    (name) => withLostLines(facts.config, facts, before, name, withStaying(change, stays)) === facts.config,
+  const isComplete = names.every(
+    (name) => withLostLines(facts.config, facts, before, name, withStaying(change, hosts)) === facts.config,
   );
-  return whole ? (undefinedIfRefused(() => knownLinesOf(facts.config, identities)) ?? before) : before;
+  return isComplete ? (undefinedIfRefused(() => recordServerLines(facts.config, identities)) ?? before) : before;
 }

@@ -13,10 +13,10 @@ import type { PoolsOutput } from "../../engine/model/inputs.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
-import { usualApiPort, withPort } from "../../formats/addresses.ts";
+import { defaultApiPort, withPort } from "../../formats/addresses.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
-import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../formats/haproxy/remembered-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { rememberedLines, unrestorableLines } from "./remembered-lines.ts";
@@ -28,7 +28,7 @@ interface PoolInputs {
   readonly config: string | undefined;
   readonly service: string | undefined;
   /** The last known positions of the server lines. `check` adds this input. */
-  readonly lines?: KnownLines;
+  readonly lines?: RecordedLines;
 }
 
 export const loadBalancerPool = {
@@ -37,7 +37,7 @@ export const loadBalancerPool = {
   inputs: ({ masters, loadBalancers }, loadBalancer) => {
     const entry = loadBalancers[loadBalancer];
     const { config, service } = entry?.kind === "haproxy" ? entry : {};
-    return { servers: withPort(addressesOf(masters), usualApiPort), loadBalancer, config, service };
+    return { servers: withPort(addressesOf(masters), defaultApiPort), loadBalancer, config, service };
   },
   outputs: ["pools"],
   list: "servers",

@@ -47,8 +47,9 @@ export async function requestRestart(
     // A timeout only means that master-restart gave up waiting. The container may still stop later.
     ok: [0, timeoutExitCode],
   });
-  const hangs = "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
-  return { method: "master-restart", time, remark: code === timeoutExitCode ? hangs : stderr.trim() };
+  const timeoutAdvice =
+    "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
+  return { method: "master-restart", time, remark: code === timeoutExitCode ? timeoutAdvice : stderr.trim() };
 }
 
 /**

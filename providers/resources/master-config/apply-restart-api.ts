@@ -1,8 +1,8 @@
 /** Restarts the API of a remaining master, which is taken out of every load balancer during the restart. */
 import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
-import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
-import { type WatchedLeases, renewalsIn, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
+import { queryReadiness, findListeningPid, restartSeconds } from "../../actions/static-pods/collect-api.ts";
+import { type WatchedLeases, parseRenewals, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
 import {
@@ -10,9 +10,9 @@ import {
   backOffsScript,
   hasCrashed,
   isFatal,
-  isNews,
-  lastWordsIn,
-  lastWordsScript,
+  isNewLogMessage,
+  lastErrorIn,
+  apiLogTailScript,
   parseBackOffs,
 } from "../../cluster/master/crash-log.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -31,13 +31,13 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 
-export async function restartMaster(given: StepContext, step: Step<"restart-master">): Promise<void> {
+export async function restartMaster(original: StepContext, step: Step<"restart-master">): Promise<void> {
   // During a return, this step runs after the returning master is serving, so it counts as a remaining master.
-  const context = { ...given, change: afterReturn(given.change) };
+  const context = { ...original, change: afterReturn(original.change) };
   await awaitOtherMasters(context, step.node);
   const prepared = await prepareRestart(remoteHostOf(context, step.host));
-  await takeOutOfPools(context, step.balancers, step.node, () => controllersAreLed(context, step.host));
-  const before = await listeningProcess(context, step.host, step.port);
+  await takeOutOfPools(context, step.balancers, step.node, () => awaitControllerLeaders(context, step.host));
+  const before = await findListeningPid(context, step.host, step.port);
   await requireChangeAllowed(context);
   await withdrawEndpoint(context, step.host);
   await restartApi(context, step, before, prepared);
@@ -49,7 +49,7 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
   const others = stayingMasters(context.change).filter((name) => name !== node.name);
   if (others.length === 0) return;
   await pollUntilDone(context, "another master's API is ready", restartSeconds, async () => {
-    const answers = await Promise.all(others.map((name) => askReadiness(context, name, "api")));
+    const answers = await Promise.all(others.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
       : { seen: answers.map((answer, n) => `${others[n] ?? ""} ${answer.seen}`).join("; ") };
@@ -67,15 +67,15 @@ async function restartApi(
   prepared: PreparedRestart,
 ): Promise<void> {
   const request = await requestRestart(context, name, prepared);
-  const { remark: why } = request;
+  const { remark: requestRemark } = request;
   if (request.method === "new pod" && before !== "") {
     const seen = `the old process still listens on port ${port}; check that the node service runs there`;
     const isStopped = async () =>
-      (await listeningProcess(context, name, port)) === before ? { seen } : { done: true };
+      (await findListeningPid(context, name, port)) === before ? { seen } : { done: true };
     await pollUntilDone(context, `${name}: the kubelet replaces the API's pod`, stopSeconds, isStopped, shortPause);
   }
   await withdrawEndpoint(context, name);
-  const saidLast = watchSlowStart(context, name, port, request);
+  const readLastLog = watchSlowStart(context, name, port, request);
   // Finding the listening process costs the host more than a readiness check, so stop once the new process answers.
   let [pid, isAnswering] = ["", false];
   const readiness = await pollUntilDone(
@@ -83,14 +83,15 @@ async function restartApi(
     `${name}: api ready again`,
     restartSeconds,
     async () => {
-      if (!isAnswering) pid = await listeningProcess(context, name, port);
-      if (pid === before && pid !== "") return { seen: joinClauses(`still the old process on port ${port}`, why) };
+      if (!isAnswering) pid = await findListeningPid(context, name, port);
+      if (pid === before && pid !== "")
+        return { seen: joinClauses(`still the old process on port ${port}`, requestRemark) };
       if (pid === "") {
-        const words = await saidLast();
-        const quoted = words === "" ? "" : `its API said last: ${words}`;
-        return { seen: joinClauses(`nothing listens on port ${port}`, why, quoted) };
+        const logLines = await readLastLog();
+        const quoted = logLines === "" ? "" : `its API said last: ${logLines}`;
+        return { seen: joinClauses(`nothing listens on port ${port}`, requestRemark, quoted) };
       }
-      const answer = await askReadiness(context, name, port);
+      const answer = await queryReadiness(context, name, port);
       isAnswering = !answer.seen.endsWith("000");
       return answer.ready ? { done: answer.seen } : { seen: answer.seen };
     },
@@ -108,25 +109,25 @@ const takeoverSeconds = 120;
  * Waits until every controller lease has been renewed. The previous restart may have stopped the leading controllers,
  * because they exit when their own API is down for 10 s. @param name the master whose API restarts next
  */
-export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
+export async function awaitControllerLeaders(context: StepContext, name: string): Promise<void> {
   const [through = ""] = stayingMasters(context.change);
   let leases: WatchedLeases = {};
   const what = `the controllers are led before the API of ${name} restarts`;
   await pollUntilDone(context, what, takeoverSeconds, async () => {
     const stdout = await queryOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
     const now = Date.now() / 1000;
-    leases = watchLeases(leases, renewalsIn(parseFramedOutput(stdout)), now);
-    const idle = unrenewedLeases(leases, now);
-    return idle.length === 0 ? { done: true } : { seen: idle.join("; ") };
+    leases = watchLeases(leases, parseRenewals(parseFramedOutput(stdout)), now);
+    const unrenewed = unrenewedLeases(leases, now);
+    return unrenewed.length === 0 ? { done: true } : { seen: unrenewed.join("; ") };
   });
 }
 
 /** The API's log is read if nothing listens after this time. On an idle machine, the 3.11 API listens after 13 s. */
-const silentSeconds = 25;
+const logDelaySeconds = 25;
 /** The interval between two reads of the API's log. */
-const questionSeconds = 10;
+const logPollSeconds = 10;
 
-const mostReports = 5;
+const maxReports = 5;
 
 /**
  * Reports a kubelet back-off and the last log lines of a crashing API, so that the user can fix it during the wait.
@@ -136,14 +137,17 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
   const { log } = context.session.pages;
   const started = Date.now();
   const reported: string[] = [];
-  let [askedAt, last, isBackOffReported] = [0, "", false];
+  let [queriedAt, last, isBackOffReported] = [0, "", false];
   return async (): Promise<string> => {
     const now = Date.now();
-    const quietSeconds = request.method === "master-restart" ? questionSeconds / 2 : silentSeconds;
-    if (now - started < quietSeconds * 1000 || now - askedAt < questionSeconds * 1000) return last;
-    askedAt = now;
-    const [words, backOffs] = await Promise.all([askLastWords(context, name), askBackOffs(context, name, request)]);
-    last = words || last;
+    const quietSeconds = request.method === "master-restart" ? logPollSeconds / 2 : logDelaySeconds;
+    if (now - started < quietSeconds * 1000 || now - queriedAt < logPollSeconds * 1000) return last;
+    queriedAt = now;
+    const [logLines, backOffs] = await Promise.all([
+      queryLastLogLines(context, name),
+      queryBackOffs(context, name, request),
+    ]);
+    last = logLines || last;
     const [backOff] = backOffs.slice(-1);
     const isFaulty = hasCrashed(request, backOffs) || isFatal(last);
     if (!isFaulty && backOff !== undefined && !isBackOffReported) {
@@ -152,7 +156,7 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
         `${name}: the kubelet counts master-restart as a crash, and waits ${backOff} s before it starts the API. No action is needed.`,
       );
     }
-    if (isFaulty && reported.length < mostReports && isNews(last, reported.at(-1) ?? "")) {
+    if (isFaulty && reported.length < maxReports && isNewLogMessage(last, reported.at(-1) ?? "")) {
       reported.push(last);
       const after = Math.round((now - started) / 1000);
       const retry = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
@@ -164,13 +168,13 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
   };
 }
 
-const askBackOffs = (context: StepContext, name: string, { time }: RestartRequest): Promise<number[]> =>
+const queryBackOffs = (context: StepContext, name: string, { time }: RestartRequest): Promise<number[]> =>
   queryOutput(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20).then(parseBackOffs, () => []);
 
-async function askLastWords(context: StepContext, name: string): Promise<string> {
+async function queryLastLogLines(context: StepContext, name: string): Promise<string> {
   try {
-    const stdout = await queryOutput(context, name, lastWordsScript, "asking what its API said last", 30);
-    return lastWordsIn(redact(stdout, []));
+    const stdout = await queryOutput(context, name, apiLogTailScript, "asking what its API said last", 30);
+    return lastErrorIn(redact(stdout, []));
   } catch (error) {
     return `(its log could not be read: ${messageOf(error)})`;
   }

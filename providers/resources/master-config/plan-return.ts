@@ -5,15 +5,15 @@ import { identityOf } from "../../engine/model/identity.ts";
 import { type ListReturn, listReturnStep, noProxyItems } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
-import { afterReturn, asJoining } from "../../engine/model/returns.ts";
+import { afterReturn, asRejoining } from "../../engine/model/returns.ts";
 import type { Planner } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { addNoProxy, withMasterCount } from "../../formats/master-config.ts";
-import { clientUrlsEditor, keepingFileTime, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
+import { clientUrlsEditor, withFileTimeKept, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
 
 /** No restart is planned here, because a running API works without the added etcd endpoint. */
 export const planMasterConfigReturn: Planner = (world, change) => {
-  const joining = asJoining(change);
+  const joining = asRejoining(change);
   const { add, drop } = clientUrlsEditor(world, joining, () => Object.keys(stayingHosts(change)));
   const config: ListReturn = {
     where: "etcdClientInfo.urls and masterCount (the API is not restarted)",
@@ -39,7 +39,7 @@ export const planMasterConfigReturn: Planner = (world, change) => {
       listReturnStep(host, masterConfig, config, world, change),
       listReturnStep(host, masterEnv, env, world, change),
     ];
-    return edits.filter((step) => step !== undefined).map(keepingFileTime);
+    return edits.filter((step) => step !== undefined).map(withFileTimeKept);
   });
 };
 

@@ -14,7 +14,7 @@ import {
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { clientUrlBeside, incomingMembers, noProxyItems } from "../../engine/model/joining.ts";
+import { clientUrlToAdd, incomingMembers, noProxyItems } from "../../engine/model/joining.ts";
 import {
   type EditedList,
   type ListEditor,
@@ -55,13 +55,13 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-export const apiNotServing = (step: Step<"restart-master">, world: World): string | undefined =>
+export const findApiProblem = (step: Step<"restart-master">, world: World): string | undefined =>
   faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
 
 /** This program's marker in haproxy.cfg shows that a run left the master disabled, even if that run's state is lost. */
-const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
+const reenableMarkedSteps = (host: string, world: World, change: Change): Step[] =>
   haproxyNames(change)
     .filter((balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, host, true)))
     .map((balancer) => putBackStep(host, balancer, change));
@@ -81,13 +81,13 @@ export function mastersInRestartOrder(world: World, change: Change): string[] {
 }
 
 /** Preserves the file's modification time. A file newer than the API process would make the next plan restart it. */
-export const keepingFileTime = (step: Step): Step =>
+export const withFileTimeKept = (step: Step): Step =>
   step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
 
 export const planMasterConfig: Planner = (world, change) => {
   // An API that has not loaded its edited file is still restarted, no matter how long ago the host left.
   if (noHostEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
-    return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
+    return stayingMasters(change).flatMap((host) => reenableMarkedSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
   // First re-enable masters that a killed run left out of a pool. The others can only restart while these serve.
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
@@ -122,7 +122,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
   return {
     back: out.map((balancer) => putBackStep(host, balancer, change)),
-    steps: [...(onlyAddsMember ? edits.map(keepingFileTime) : edits), ...(restart ? [restart] : [])],
+    steps: [...(onlyAddsMember ? edits.map(withFileTimeKept) : edits), ...(restart ? [restart] : [])],
   };
 }
 
@@ -132,31 +132,31 @@ const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifes
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
   const hasOthers = stayingMasters(change).length > 1;
   // A single master cannot be taken out of its pools. Its API is down during the restart, and Preflight reports that.
-  const around = hasOthers ? haproxyNames(change) : [];
+  const poolHosts = hasOthers ? haproxyNames(change) : [];
   const pools = withAdoptedServers(world, change);
-  const held = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
+  const heldLeases = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
   return {
     do: "restart-master",
     host,
     node: identityOf(host, change),
     port: requireMasterFacts(world, host).apiPort,
-    balancers: around,
-    title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
+    balancers: poolHosts,
+    title: `restart api, ${poolHosts.length === 0 ? "" : `out of ${poolHosts.join(", ")} meanwhile, `}and wait until ready`,
     commands: [
-      ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
+      ...poolHosts.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
       ...(hasOthers ? [withdrawCommands(stayingHosts(change)[host]?.address ?? host)] : []),
       annotateCommand,
-      ...around.map((name) => `${name}: put back, proved UP`),
+      ...poolHosts.map((name) => `${name}: put back, proved UP`),
     ],
-    ...(held.length > 0 &&
-      hasOthers && { notes: [`after the others, since its controllers lead: ${held.join(", ")}`] }),
+    ...(heldLeases.length > 0 &&
+      hasOthers && { notes: [`after the others, since its controllers lead: ${heldLeases.join(", ")}`] }),
   };
 }
 
 /** Edits etcdClientInfo.urls, and masterCount when a host is dropped. `othersThan` lists hosts whose URLs are kept. */
 export const clientUrlsEditor = (world: World, change: Change, othersThan: (name: string) => string[]): ListEditor => ({
   add: (text, name) => {
-    const url = clientUrlBeside(clientUrls(text), name, world, change);
+    const url = clientUrlToAdd(clientUrls(text), name, world, change);
     return url === undefined ? text : addClientUrl(text, url);
   },
   drop: (text, name) => {
@@ -188,7 +188,7 @@ const otherHostsThan = (leaving: string, change: Change): string[] =>
   Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);
 
 function describeConfigEdit(list: EditedList): string {
-  const [old, now] = [list.edit.before.text, list.edit.after].map(masterCountOf);
-  const parts = [describeListEdit(list, "etcdClientInfo.urls"), old === now ? "" : `masterCount ${now ?? ""}`];
+  const [old, current] = [list.edit.before.text, list.edit.after].map(masterCountOf);
+  const parts = [describeListEdit(list, "etcdClientInfo.urls"), old === current ? "" : `masterCount ${current ?? ""}`];
   return parts.filter((part) => part !== "").join(", ");
 }

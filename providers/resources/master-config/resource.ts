@@ -10,7 +10,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { restartMaster } from "./apply-restart-api.ts";
-import { apiNotServing, planMasterConfig } from "./plan.ts";
+import { findApiProblem, planMasterConfig } from "./plan.ts";
 
 export const masterConfig = {
   type: "MasterConfig",
@@ -34,7 +34,7 @@ export const masterConfig = {
   actions: {
     "restart-master": {
       apply: restartMaster,
-      whyUnverified: apiNotServing,
+      whyUnverified: findApiProblem,
       settleSeconds: 90,
       changes: "host, cluster and balancers",
     },

@@ -1,11 +1,11 @@
 /** Restores a master's destroyed credentials from its archive on this machine. */
 import { posix } from "node:path";
-import { belongsInHome, placeOnHost } from "../../backup/collect-credentials.ts";
-import { putBackFiles, readBackup } from "../../backup/restore/apply.ts";
-import { packedInTar, readVerifiedFiles } from "../../backup/store/master-archives.ts";
+import { belongsInHome, locateOnHost } from "../../backup/collect-credentials.ts";
+import { restoreFiles, readBackup } from "../../backup/restore/apply.ts";
+import { packAsTar, readVerifiedFiles } from "../../backup/store/master-archives.ts";
 import { decryptionOptionsFor } from "../../backup/store/open-archive.ts";
-import { largestCredential } from "../../cluster/credentials/paths.ts";
-import { putBackInHomeScript } from "../../cluster/credentials/restore-scripts.ts";
+import { maxCredentialBytes } from "../../cluster/credentials/paths.ts";
+import { restoreInHomeScript } from "../../cluster/credentials/restore-scripts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -22,15 +22,15 @@ export async function restoreCredentials(
   const { session, change, say } = context;
   const host = remoteHostOf(context, step.host);
   const backup = await readBackup(step.archive, decryptionOptionsFor(change.settings.backup.identity));
-  const archived = await readVerifiedFiles(backup, step.paths, change.settings, largestCredential);
+  const archived = await readVerifiedFiles(backup, step.paths, change.settings, maxCredentialBytes);
   const own = archived.filter((file) => !belongsInHome(file));
-  const { machineId, files, differences } = await placeOnHost(host, own, root);
+  const { machineId, files, differences } = await locateOnHost(host, own, root);
   if (machineId !== backup.machineId)
     throw new Refusal("return-other-machine", `${step.archive} is not of the machine that answers for ${step.host}`);
-  await putBackFiles(host, {
+  await restoreFiles(host, {
     backup,
     opening: {},
-    packed: await packedInTar(files),
+    packed: await packAsTar(files),
     differences: differences.filter(({ state }) => state === "new"),
     folder: root + posix.join(change.settings.backup.directory, step.host),
     run: session.set,
@@ -38,7 +38,7 @@ export async function restoreCredentials(
   });
   for (const { entry, bytes } of archived.filter(belongsInHome)) {
     const options = { what: `putting back /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
-    const { stdout } = await host.run(putBackInHomeScript(entry, root), options);
+    const { stdout } = await host.run(restoreInHomeScript(entry, root), options);
     if (!/^restored$/m.test(stdout)) say(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);
   }
 }

@@ -1,9 +1,9 @@
 /** Starts a retired master's node service and static pods again, and restores its Node. */
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { moveManifestBack } from "../../actions/static-pods/apply.ts";
-import { askReadiness, listeningProcess, restartSeconds } from "../../actions/static-pods/collect-api.ts";
+import { queryReadiness, findListeningPid, restartSeconds } from "../../actions/static-pods/collect-api.ts";
 import { probeEgress } from "../../cluster/api/collect.ts";
-import { type EgressFacts, patchSubnetWords } from "../../cluster/api/egress.ts";
+import { type EgressFacts, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { masterLogsCommand, ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
 import { apiPod } from "../../cluster/paths.ts";
@@ -44,8 +44,8 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
     `${host}: ${isApi ? "API ready" : "controllers running"} (${logs})`,
     restartSeconds,
     async () => {
-      if ((await listeningProcess(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
-      const answer = isApi ? await askReadiness(context, host, port) : { ready: true, seen: "" };
+      if ((await findListeningPid(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
+      const answer = isApi ? await queryReadiness(context, host, port) : { ready: true, seen: "" };
       return answer.ready ? { done: true } : { seen: answer.seen };
     },
   );
@@ -53,20 +53,20 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
 
 /** Restores the taints first, to keep pods off the Node. The last command annotates the Node as fully restored. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
-  const run = async (words: readonly string[]): Promise<void> => {
+  const run = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
     const options = { what: `putting the Node ${step.node} back`, deadline: 60 };
-    await remoteHostOf(context, step.host).run(ocAsAdmin(words), options);
+    await remoteHostOf(context, step.host).run(ocAsAdmin(args), options);
   };
   await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
-  for (const words of step.first) await run(words);
+  for (const args of step.first) await run(args);
   if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
   await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
   if (step.egress !== undefined) {
-    const called = nodeNameOf(step.node, context.change);
-    const { patch, taken } = planEgressRestore(called, step.egress, await awaitSubnet(context, step.host, called));
+    const nodeName = nodeNameOf(step.node, context.change);
+    const { patch, taken } = planEgressRestore(nodeName, step.egress, await awaitSubnet(context, step.host, nodeName));
     for (const ip of taken) context.say(formatTakenIp(ip));
-    if (patch !== undefined) await run(patchSubnetWords(called, patch));
+    if (patch !== undefined) await run(patchSubnetArgs(nodeName, patch));
   }
   if (step.isNewMachine) await checkPortsAndDns(context, step.node, step.host);
   await run(step.last);
@@ -76,7 +76,7 @@ const awaitNode = (
   context: StepContext,
   step: Step<"restore-node">,
   what: string,
-  isSo: (node: ClusterNode) => boolean,
+  condition: (node: ClusterNode) => boolean,
 ): Promise<boolean> =>
   pollUntilDone(
     context,
@@ -86,7 +86,7 @@ const awaitNode = (
       const nodes = await queryNodes(context, step.host).catch(messageOf);
       if (typeof nodes === "string") return { seen: nodes };
       const node = nodes.find(({ name }) => name === step.node);
-      return node && isSo(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
+      return node && condition(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
     },
     2,
   );

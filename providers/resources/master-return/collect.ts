@@ -4,12 +4,12 @@ import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import { type FactSource, answeringMasters, probedAtOnce } from "../../engine/lifecycle/fact-access.ts";
+import { type FactSource, reachableMasters, maxParallelProbes } from "../../engine/lifecycle/fact-access.ts";
 import { hasOperation, returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { awaitValues, filterKeys, mapValues } from "../../formats/collections.ts";
+import { mapValuesAsync, filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
@@ -22,19 +22,19 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
   const empty = mapValues(returningHosts(change), ({ address, anew }, name) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     if (facts === undefined) return undefined;
-    const isHalfFilled = anew === true && isDue(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
-    return isEmptyMachine(facts) || isHalfFilled ? { host: session.host(name, address), facts } : undefined;
+    const isPartlyRestored = anew === true && isDue(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
+    return isEmptyMachine(facts) || isPartlyRestored ? { host: session.host(name, address), facts } : undefined;
   });
-  const out = filterKeys(
+  const fullyRetired = filterKeys(
     returningHosts(change),
     (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
   );
   const { probes } = session.driver;
-  const peers = answeringMasters(world, change).map((master) => session.host(...master));
+  const peers = reachableMasters(world, change).map((master) => session.host(...master));
   const [kept, credentials, machines] = await Promise.all([
-    lookAtKeptTexts(session, world, change),
-    awaitValues(out, (master, name) => probes.missingCredentials(session, name, master)),
-    awaitValues(empty, ({ host, facts }) => probes.newMachine(session, host, facts, peers)),
+    collectKeptTexts(session, world, change),
+    mapValuesAsync(fullyRetired, (master, name) => probes.missingCredentials(session, name, master)),
+    mapValuesAsync(empty, ({ host, facts }) => probes.newMachine(session, host, facts, peers)),
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
@@ -46,16 +46,17 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
   };
 }
 
-async function lookAtKeptTexts(session: FactSource, world: World, change: Change): Promise<ReturnFacts["kept"]> {
+async function collectKeptTexts(session: FactSource, world: World, change: Change): Promise<ReturnFacts["kept"]> {
   const { settings } = change;
-  const words = Object.keys(returningHosts(change))
+  const pattern = Object.keys(returningHosts(change))
     .map((name) => hostPatterns(name, identityOf(name, change).addresses).short)
     .join("|");
   const hosts = { ...addressesOf(haproxiesIn(settings)), ...stayingAs(change, "master", "etcd", "node") };
   const kept: Record<string, ReturnFacts["kept"][string]> = {};
-  await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
+  await runConcurrently(Object.entries(hosts), maxParallelProbes, async ([name, address]) => {
     const paths = editedPaths(name, world);
-    if (paths.length > 0) kept[name] = await session.driver.probes.keptTexts(session.host(name, address), paths, words);
+    if (paths.length > 0)
+      kept[name] = await session.driver.probes.keptTexts(session.host(name, address), paths, pattern);
   });
   return kept;
 }

@@ -5,7 +5,7 @@ import { identityOf } from "../../engine/model/identity.ts";
 import { type OwnLists, keptTextsOf, urlDifferences } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf } from "../../formats/addresses.ts";
-import { addEndpoint, dropEndpoint, endpointsIn } from "../../formats/flanneld.ts";
+import { addEndpoint, dropEndpoint, parseFlannelEndpoints } from "../../formats/flanneld.ts";
 import {
   addClientUrl,
   addNoProxy,
@@ -18,40 +18,40 @@ import {
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export function withCurrentEndpoints(text: string, lists: OwnLists): string {
-  const theirs = endpointsIn(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
-  const { lacking, stale } = urlDifferences(endpointsIn(text), theirs, lists);
-  const added = lacking.reduce((now, url) => addEndpoint(now, () => url), text);
-  return stale.reduce((now, host) => dropEndpoint(now, host).text, added);
+  const onPeer = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
+  const { lacking, stale } = urlDifferences(parseFlannelEndpoints(text), onPeer, lists);
+  const added = lacking.reduce((current, url) => addEndpoint(current, () => url), text);
+  return stale.reduce((current, host) => dropEndpoint(current, host).text, added);
 }
 
 export function withCurrentClientUrls(text: string, lists: OwnLists): string {
-  const theirs = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
-  const { lacking, stale } = urlDifferences(clientUrls(text), theirs, lists);
+  const onPeer = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
+  const { lacking, stale } = urlDifferences(clientUrls(text), onPeer, lists);
   const count = stayingMasters(lists.change).length;
-  const added = lacking.reduce((now, url) => addClientUrl(now, url), withMasterCount(text, count));
-  return stale.reduce((now, host) => dropMaster(now, host, count).text, added);
+  const added = lacking.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
+  return stale.reduce((current, host) => dropMaster(current, host, count).text, added);
 }
 
 export function withCurrentNoProxy(text: string, lists: OwnLists): string {
   const { peer, world, change } = lists;
-  const theirs = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
+  const onPeer = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
   const masters = stayingMasters(change).map((master) => identityOf(master, change));
   const added = addNoProxy(text, (items, key) => {
-    const ofMasters = masters
+    const masterItems = masters
       .filter((master) => !items.some((item) => isAddressOf(master, item)))
-      .flatMap((master) => noProxyList(theirs, key).filter((item) => isAddressOf(master, item)));
+      .flatMap((master) => noProxyList(onPeer, key).filter((item) => isAddressOf(master, item)));
     const listed = new Set(items.map(canonicalAddress));
-    const wanted = new Set([...ofMasters, ...gainedNoProxyItems(key, lists)]);
+    const wanted = new Set([...masterItems, ...gainedNoProxyItems(key, lists)]);
     return [...wanted].filter((item) => !listed.has(canonicalAddress(item)));
   });
-  const isInUse = (host: HostIdentity): boolean => dropNoProxy(theirs, host).dropped.length > 0;
+  const isInUse = (host: HostIdentity): boolean => dropNoProxy(onPeer, host).dropped.length > 0;
   return Object.entries(retiredMasters(change))
     .map(([retired, address]): HostIdentity => ({ name: retired, addresses: [address] }))
-    .reduce((now, host) => (isInUse(host) ? now : dropNoProxy(now, host).text), added);
+    .reduce((current, host) => (isInUse(host) ? current : dropNoProxy(current, host).text), added);
 }
 
 /** Matches a NO_PROXY item that a shell reads the same way whether or not it is quoted. */
-const plainItem = /^[\w.*:/[\]-]+$/;
+const shellSafeItem = /^[\w.*:/[\]-]+$/;
 
 /** Returns the NO_PROXY items that all remaining masters have, except those the peer had when this master retired. */
 function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
@@ -68,5 +68,5 @@ function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists
     .find((items) => items.some((item) => isAddressOf(identity, item)));
   return [...new Set(first)]
     .filter((item) => others.every((items) => items.includes(item)) && atRetirement?.includes(item) !== true)
-    .filter((item) => plainItem.test(item) && !isAddressOf(identity, item));
+    .filter((item) => shellSafeItem.test(item) && !isAddressOf(identity, item));
 }

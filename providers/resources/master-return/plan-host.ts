@@ -1,10 +1,10 @@
 /** Plans the steps that restore a returning master's own files, etcd member, static pods and Node. */
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
-import { etcdOffSteps } from "../../actions/etcd/plan.ts";
+import { disableEtcdSteps } from "../../actions/etcd/plan.ts";
 import { flannelSteps } from "../../actions/plan-flannel.ts";
 import { planEgressRestore } from "../../actions/remembered-egress.ts";
 import { disableManifestSteps } from "../../actions/static-pods/plan.ts";
-import { type HostEgress, patchSubnetWords } from "../../cluster/api/egress.ts";
+import { type HostEgress, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
 import { enableManifestCommand, ocCommand, unitCommand } from "../../cluster/commands.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
@@ -19,7 +19,7 @@ import { hasMember } from "../../engine/model/members.ts";
 import { requireClusterFacts, editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import {
   afterReturn,
-  asJoining,
+  asRejoining,
   missingCredentials,
   ownMasterConfig,
   withoutLostMember,
@@ -56,9 +56,9 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
+export const withPlanLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
 
-export function planOwnSteps(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
+export function planReturningHost(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];
   const facts = requireMasterFacts(world, name);
   const first = firstStartOf(name, facts, world, change);
@@ -66,20 +66,21 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   const start = serviceSteps(name, facts, first, sdn);
   const isFirstStartDue = first !== undefined && start.length > 0;
   const files = master.wasOut ? ownFileSteps(name, world, change, isFirstStartDue) : [];
-  const isOff = (manifest: string): boolean =>
+  const isDisabled = (manifest: string): boolean =>
     !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
-  const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff(etcdPod.manifest);
+  const isMember =
+    hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isDisabled(etcdPod.manifest);
   const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
   const join = needsJoin
-    ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asJoining(change), [name]))
+    ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asRejoining(change), [name]))
     : [];
   const lost = lostMemberSteps(name, world, change);
   // The old etcd data must not be renamed while etcd still lists its member.
   const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
   const api = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
-  const isLed = facts.listeners.some((listener) => listener.port === controllersPod.port);
+  const hasControllers = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
-    ...onLine("make ready", [
+    ...withPlanLine("make ready", [
       ...restoreSteps(name, world),
       ...files,
       ...staleEtcdSteps(name, facts, world, change),
@@ -87,29 +88,29 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
       ...start,
       ...takeOutSteps(name, world, change),
     ]),
-    ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
-    ...onLine("switch on", [
-      ...(isOff(apiPod.manifest) ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
-      ...(isOff(controllersPod.manifest) || !isLed
+    ...withPlanLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
+    ...withPlanLine("switch on", [
+      ...(isDisabled(apiPod.manifest) ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
+      ...(isDisabled(controllersPod.manifest) || !hasControllers
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
     ]),
-    ...onLine("node", [nodeStep(name, master, world, change)]),
+    ...withPlanLine("node", [nodeStep(name, master, world, change)]),
   ];
 }
 
 /** A master that was retired while it was down starts etcd at boot. With `etcd: false`, these steps stop that etcd. */
 function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
   const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
-  return isStale && runsEtcd(facts) ? etcdOffSteps(facts, name) : [];
+  return isStale && runsEtcd(facts) ? disableEtcdSteps(facts, name) : [];
 }
 
 /** Restores the master's credentials and updates its lists. A new machine's first start reloads flanneld anyway. */
 function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
   const facts = requireMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
-    const made = file && editOfHostFile(name, file, edit);
-    return made ? [fileEditStep(name, made, title, [])] : [];
+    const edited = file && editOfHostFile(name, file, edit);
+    return edited ? [fileEditStep(name, edited, title, [])] : [];
   };
   const lists = { name, world, change: afterReturn(change), peer: stayingMasters(change)[0] ?? "" };
   const edits = [
@@ -124,13 +125,13 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
   // A master that was retired while it was down has booted with its old lists, so its pods must be stopped first.
-  const off = [
+  const stopPods = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, apiPod.manifest, facts.apiPort, false),
   ];
   return [
     ...credentialSteps(name, world),
-    ...(edits.length > 0 ? [...off, ...edits] : []),
+    ...(edits.length > 0 ? [...stopPods, ...edits] : []),
     ...flannelSteps(name, flannel, isFirstStartDue ? undefined : facts.flanneld),
   ];
 }
@@ -208,15 +209,15 @@ function nodeStep(node: string, master: ReturningMaster, world: World, change: C
   requireClusterFacts(world);
   const { left, marks, anew } = master;
   const sdn = sdnHostOf(node, world, change);
-  const called = nodeNameOf(node, change);
-  const egress = egressPatch(called, master, world);
+  const nodeName = nodeNameOf(node, change);
+  const egress = egressPatch(nodeName, master, world);
   const { labels = [], taints = [] } = marks ?? {};
   const first = [
-    ...(taints.length === 0 ? [] : [["adm", "taint", "node", called, "--overwrite", ...taints]]),
-    ...(labels.length === 0 ? [] : [["label", "node", called, "--overwrite", ...labels]]),
+    ...(taints.length === 0 ? [] : [["adm", "taint", "node", nodeName, "--overwrite", ...taints]]),
+    ...(labels.length === 0 ? [] : [["label", "node", nodeName, "--overwrite", ...labels]]),
   ];
   const patch = { metadata: { annotations: { [returnedAnnotation]: left } }, spec: { unschedulable: null } };
-  const last = ["patch", "node", called, "--type=merge", "-p", JSON.stringify(patch)];
+  const last = ["patch", "node", nodeName, "--type=merge", "-p", JSON.stringify(patch)];
   return {
     do: "restore-node",
     host: stayingMasters(change)[0] ?? "",
@@ -231,7 +232,7 @@ function nodeStep(node: string, master: ReturningMaster, world: World, change: C
         `a note follows if a firewall blocks its ports ${secondaryPorts.map(({ port }) => port).join(", ")}, or if it cannot resolve ${clusterDnsName}`,
       ],
     }),
-    title: `wait until the Node ${called} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
-    commands: [...first, ...(egress ? [patchSubnetWords(called, egress)] : []), last].map(ocCommand),
+    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
+    commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), last].map(ocCommand),
   };
 }

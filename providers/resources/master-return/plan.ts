@@ -5,39 +5,39 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type PartSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
-import { onLine, planOwnSteps } from "./plan-host.ts";
+import { withPlanLine, planReturningHost } from "./plan-host.ts";
 
 const lineOrder = ["make ready", "etcd", "switch on", "node"];
 
 export const planReturn: Planner = (world, change) => {
   if (!hasOperation(change, "return")) return [];
   const own = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
-    planOwnSteps(name, master, world, change),
+    planReturningHost(name, master, world, change),
   );
   const parts = change.planners.returnParts;
   return [
-    ...onLine("/etc/hosts", parts.hostsFile(world, change)),
+    ...withPlanLine("/etc/hosts", parts.hostsFile(world, change)),
     ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
-    ...onLine("files", [...parts.etcdConf(world, change), ...parts.masterConfig(world, change)]),
-    ...onLine("flannel", parts.flannel(world, change)),
-    ...onLine("balancers", parts.pools(world, change)),
-    ...onLine("restart API", parts.restarts(world, change)),
+    ...withPlanLine("files", [...parts.etcdConf(world, change), ...parts.masterConfig(world, change)]),
+    ...withPlanLine("flannel", parts.flannel(world, change)),
+    ...withPlanLine("balancers", parts.pools(world, change)),
+    ...withPlanLine("restart API", parts.restarts(world, change)),
   ];
 };
 
 /** @param steps the steps that share one line of the printed plan */
-export function returnInBrief(steps: readonly Step[], _world: World, change: Change): PartSummary {
+export function summarizeReturn(steps: readonly Step[], _world: World, change: Change): PartSummary {
   const what = steps[0]?.line ?? "";
   const hosts = formatStepHosts(steps, change);
-  const has = (words: Readonly<Partial<Record<Step["do"], string>>>): string =>
-    [...new Set(steps.flatMap((step) => words[step.do] ?? []))].join(", ");
+  const listActions = (labels: Readonly<Partial<Record<Step["do"], string>>>): string =>
+    [...new Set(steps.flatMap((step) => labels[step.do] ?? []))].join(", ");
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
   const lost = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
   const joining = steps.filter((step) => step.do === "join-member");
   const pods = steps.map((step) => ("manifest" in step && step.manifest === apiPod.manifest ? "API" : "controllers"));
   const on: Readonly<Record<string, string>> = {
     "/etc/hosts": `${pluralize(steps.length, "host")}: put back its entries`,
-    "make ready": `${hosts}: ${has({
+    "make ready": `${hosts}: ${listActions({
       "restore-master": "its files from its archive",
       "take-out": "out of the pools",
       "restore-credentials": "credentials from its archive",

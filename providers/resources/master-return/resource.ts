@@ -10,8 +10,8 @@ import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
-import { putMasterOnMachine, removeLostMember, takeOutUntilReady } from "./new-machine/apply.ts";
-import { planReturn, returnInBrief } from "./plan.ts";
+import { restoreOnNewMachine, removeLostMember, takeOutUntilReady } from "./new-machine/apply.ts";
+import { planReturn, summarizeReturn } from "./plan.ts";
 
 export const masterReturn = {
   type: "MasterReturn",
@@ -20,10 +20,10 @@ export const masterReturn = {
   list: "masters",
   extraFacts: ["forReturn", "hostsRestore", "returnEgress"],
   plan: planReturn,
-  summarize: returnInBrief,
+  summarize: summarizeReturn,
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
-    "restore-master": { apply: putMasterOnMachine, changes: "host", settleSeconds: 60 },
+    "restore-master": { apply: restoreOnNewMachine, changes: "host", settleSeconds: 60 },
     "take-out": { apply: takeOutUntilReady },
     "remove-lost-member": { apply: removeLostMember },
     "start-node-service": { apply: startNodeService },

@@ -1,5 +1,5 @@
 /** Scales down routers and the registry, and reports the result if the drain of some nodes was blocked. */
-import { infrastructureOf, workloadKey } from "../../actions/drain/capacity.ts";
+import { infraWorkloadOf, workloadKey } from "../../actions/drain/capacity.ts";
 import { namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
@@ -13,7 +13,7 @@ import { pluralize } from "../../engine/pages/layout.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { makeSchedulable } from "./apply-put-back.ts";
 import { awaitPods } from "./apply-wait.ts";
-import { scaleWords } from "./plan-nodes.ts";
+import { scaleArgs } from "./plan-nodes.ts";
 
 /** The maximum wait for the controllers and the scheduler to react. */
 const secondsToSettle = 60;
@@ -23,35 +23,38 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   const { host, workload, from } = step;
   const name = namespacedName(workload);
   const wait = { host, seconds: secondsToSettle, namespaces: [workload.namespace] };
-  const own = (pods: readonly CapacityPod[]): CapacityPod[] =>
-    pods.filter((pod) => workloadKey(infrastructureOf(pod)) === workloadKey(workload));
+  const podsOfWorkload = (pods: readonly CapacityPod[]): CapacityPod[] =>
+    pods.filter((pod) => workloadKey(infraWorkloadOf(pod)) === workloadKey(workload));
   const pods = await awaitPods(
     context,
     { ...wait, what: `the scheduler has tried the ${from} pods of ${name}` },
     (all) => {
-      const tried = own(all).filter(({ node, unplaceable }) => node !== "" || unplaceable).length;
+      const tried = podsOfWorkload(all).filter(({ node, unplaceable }) => node !== "" || unplaceable).length;
       return tried === from ? undefined : `${tried} were tried`;
     },
   );
   const leaving = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
     nodeNameOf(node, context.change),
   );
-  const to = Math.max(step.to, own(pods).filter(({ node }) => node !== "" && !leaving.includes(node)).length);
+  const to = Math.max(
+    step.to,
+    podsOfWorkload(pods).filter(({ node }) => node !== "" && !leaving.includes(node)).length,
+  );
   if (to >= from) {
     context.say(`${name} is not scaled: each of its pods has found a host`);
     return;
   }
   await requireChangeAllowed(context);
-  await remoteHostOf(context, host).run(ocAsAdmin(scaleWords({ workload, from, to })), {
+  await remoteHostOf(context, host).run(ocAsAdmin(scaleArgs({ workload, from, to })), {
     what: `scaling ${name}`,
     deadline: 60,
   });
   await awaitPods(context, { ...wait, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
-    own(all).length <= to ? undefined : `it has ${own(all).length}`,
+    podsOfWorkload(all).length <= to ? undefined : `it has ${podsOfWorkload(all).length}`,
   );
 }
 
-const mostBlockedShown = 3;
+const maxBlockedShown = 3;
 
 /** Uncordons the blocked nodes if configured, and returns the error message. `failed` has the reason for each node. */
 export async function endBlockedDrains(
@@ -62,16 +65,16 @@ export async function endBlockedDrains(
   const all = leavingNodeNames(context.change);
   const drained = all.filter((name) => !failed.has(name));
   const blocked = [...failed.keys()];
-  const back: string[] = [];
+  const uncordonMessages: string[] = [];
   for (const step of steps)
     if (step.do === "drain-node" && step.uncordon && failed.has(step.node))
-      back.push((await makeSchedulable(context, step.node, true)).says);
-  const names = (some: readonly string[]): string => truncatedList(some, 8);
+      uncordonMessages.push((await makeSchedulable(context, step.node, true)).says);
+  const names = (items: readonly string[]): string => truncatedList(items, 8);
   return [
     `${drained.length} of ${pluralize(all.length, "node")} drained${drained.length === 0 ? "" : `: ${names(drained)}`}; not drained: ${names(blocked)}.`,
-    ...[...failed.values()].slice(0, mostBlockedShown),
-    ...back,
-    `No node service was stopped and no Node deleted; ${back.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,
+    ...[...failed.values()].slice(0, maxBlockedShown),
+    ...uncordonMessages,
+    `No node service was stopped and no Node deleted; ${uncordonMessages.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,
     `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${names(blocked)} back into openshift-masters:nodes and run \`pulumi up\`.`,
   ].join("\n");
 }

@@ -13,58 +13,58 @@ import type { Change } from "../../engine/model/world.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
-import type { ReturningHosts } from "./plan.ts";
+import type { DrainRollback } from "./plan.ts";
 
 /** The result of one rollback action. `says` is the message for the user. */
-interface ReturnOutcome {
+interface RollbackOutcome {
   readonly done: boolean;
   readonly says: string;
 }
 
 /** Rolls back what it can after `node`'s drain was blocked. The messages report only verified successes. */
-export async function returnToService(context: StepContext, node: string, back: ReturningHosts): Promise<string[]> {
+export async function returnToService(context: StepContext, node: string, back: DrainRollback): Promise<string[]> {
   const names = Object.keys(back.hosts);
   const outcomes = [await makeSchedulable(context, node, back.uncordon)];
   for (const [balancer, { kind }] of Object.entries(context.change.settings.loadBalancers))
     outcomes.push(
       ...(kind === "command" ? [commandOutcome(balancer, names)] : await returnToBalancer(context, balancer, back)),
     );
-  for (const name of names) outcomes.push(await switchControllersOn(context, name));
-  const who = names.join(", ");
+  for (const name of names) outcomes.push(await startControllers(context, name));
+  const hostList = names.join(", ");
   const first = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
   return [
     ...outcomes.map(({ says }) => says),
-    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${who} out anew. To keep ${who}: ${first}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
+    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${first}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
   ];
 }
 
 async function returnToBalancer(
   context: StepContext,
   balancer: string,
-  back: ReturningHosts,
-): Promise<ReturnOutcome[]> {
+  back: DrainRollback,
+): Promise<RollbackOutcome[]> {
   const { change, session } = context;
   const names = Object.keys(back.hosts);
-  const stays: Change = withLeaving(withStaying(change, { ...stayingHosts(change), ...asMasters(back.hosts) }), {});
+  const asStaying: Change = withLeaving(withStaying(change, { ...stayingHosts(change), ...asMasters(back.hosts) }), {});
   try {
     session.forget();
-    const { world } = await session.look(stays);
-    const { step, missing } = planBalancerReturn(world, stays, balancer, back.knownLines[balancer] ?? {}, names);
+    const { world } = await session.look(asStaying);
+    const { step, missing } = planBalancerReturn(world, asStaying, balancer, back.knownLines[balancer] ?? {}, names);
     if (step !== undefined) {
       context.say(`${balancer}: ${step.title}`);
       await requireChangeAllowed(context);
-      await editPools({ ...context, change: stays }, step);
+      await editPools({ ...context, change: asStaying }, step);
     }
     const how = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
     return names.map((name) => {
-      const why = missing[name];
-      if (why !== undefined)
+      const reason = missing[name];
+      if (reason !== undefined)
         return {
           done: false,
-          says: `${balancer}: ${name} is NOT put back: ${why}. It stays out of its pools; put its lines back by hand.`,
+          says: `${balancer}: ${name} is NOT put back: ${reason}. It stays out of its pools; put its lines back by hand.`,
         };
-      const now = step === undefined ? "has its lines there" : `is back in its pools, ${how}`;
-      return { done: true, says: `${balancer}: ${name} ${now}.` };
+      const state = step === undefined ? "has its lines there" : `is back in its pools, ${how}`;
+      return { done: true, says: `${balancer}: ${name} ${state}.` };
     });
   } catch (error) {
     const says = `${balancer}: NOT put back: ${messageOf(error)}\nLook at it: ${names.join(", ")} may be out of its pools.`;
@@ -72,32 +72,35 @@ async function returnToBalancer(
   }
 }
 
-async function switchControllersOn(context: StepContext, host: string): Promise<ReturnOutcome> {
+async function startControllers(context: StepContext, host: string): Promise<RollbackOutcome> {
   try {
     await requireChangeAllowed(context);
     await moveManifestBack(context, host, controllersPod.manifest);
     await waitForPort(context, host, controllersPod.port, "open");
     return { done: true, says: `${host} runs its controllers again.` };
   } catch (error) {
-    const by = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
-    return { done: false, says: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${by}.` };
+    const manualFix = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
+    return {
+      done: false,
+      says: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${manualFix}.`,
+    };
   }
 }
 
-const commandOutcome = (balancer: string, names: readonly string[]): ReturnOutcome => ({
+const commandOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
   done: false,
   says: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
 });
 
-export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<ReturnOutcome> {
-  const by = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
+export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<RollbackOutcome> {
+  const manualFix = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
   if (!wanted)
-    return { done: false, says: `${node} stays unschedulable, as it was before this run (${by} changes that).` };
+    return { done: false, says: `${node} stays unschedulable, as it was before this run (${manualFix} changes that).` };
   try {
     await requireChangeAllowed(context);
     await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
     return { done: true, says: `${node} is schedulable again.` };
   } catch (error) {
-    return { done: false, says: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${by}.` };
+    return { done: false, says: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${manualFix}.` };
   }
 }

@@ -1,15 +1,15 @@
 /** Waits for pods: until they are ready again after a drain, or until the scheduler has tried them. */
-import { controllerInWords } from "../../actions/drain/applications.ts";
+import { describeController } from "../../actions/drain/applications.ts";
 import { firstFew } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
-import { askForWorkloads } from "../../cluster/api/collect.ts";
+import { probeWorkloads } from "../../cluster/api/collect.ts";
 import { controllerKey } from "../../cluster/api/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { groupBy } from "../../formats/collections.ts";
 
-const secondsBetweenLooks = 2;
+const podPollSeconds = 2;
 
 /** Polls the pods in these namespaces, except terminating pods, until `findProblem` returns undefined. */
 export function awaitPods(
@@ -20,17 +20,17 @@ export function awaitPods(
     readonly seconds: number;
     readonly namespaces: readonly string[];
   },
-  trouble: (pods: readonly CapacityPod[]) => string | undefined,
+  findProblem: (pods: readonly CapacityPod[]) => string | undefined,
 ): Promise<readonly CapacityPod[]> {
-  const ask = async (): Promise<{ done: readonly CapacityPod[] } | { seen: string }> => {
+  const check = async (): Promise<{ done: readonly CapacityPod[] } | { seen: string }> => {
     context.session.interruption.require();
-    const facts = await askForWorkloads(remoteHostOf(context, wait.host), [...new Set(wait.namespaces)]);
+    const facts = await probeWorkloads(remoteHostOf(context, wait.host), [...new Set(wait.namespaces)]);
     if ("unknown" in facts) return { seen: facts.unknown };
     const pods = facts.pods.filter(({ ending }) => !ending);
-    const seen = trouble(pods);
+    const seen = findProblem(pods);
     return seen === undefined ? { done: pods } : { seen };
   };
-  return pollUntilDone(context, wait.what, wait.seconds, ask, secondsBetweenLooks);
+  return pollUntilDone(context, wait.what, wait.seconds, check, podPollSeconds);
 }
 
 /** Without a PDB, only this wait prevents two consecutive drains from stopping all pods of an application. */
@@ -44,10 +44,10 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
         pods.filter((pod) => pod.ready),
         controllerKey,
       );
-      const few = awaits.flatMap((wanted) => {
+      const notReady = awaits.flatMap((wanted) => {
         const count = ready.get(controllerKey(wanted))?.length ?? 0;
-        return count < wanted.ready ? [`${controllerInWords(wanted)} has ${count} of ${wanted.ready} ready`] : [];
+        return count < wanted.ready ? [`${describeController(wanted)} has ${count} of ${wanted.ready} ready`] : [];
       });
-      return few.length === 0 ? undefined : firstFew(few);
+      return notReady.length === 0 ? undefined : firstFew(notReady);
     });
 }

@@ -1,10 +1,10 @@
 /** Drains a node, reports which pods the drain is waiting for, and explains what blocks it. */
 import { PassThrough } from "node:stream";
-import { askForBudgets } from "../../actions/collect-cluster.ts";
-import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "../../actions/drain/dry-run.ts";
-import { nodeStanding, nodeStandingInWords } from "../../actions/drain/node-status.ts";
+import { probePdbs } from "../../actions/collect-cluster.ts";
+import { firstFew, isFinished, mustMove, namespacedName, describeRemainingPods } from "../../actions/drain/dry-run.ts";
+import { nodeServiceStatus, describeNodeStatus } from "../../actions/drain/node-status.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
-import { deletionScript, evictScript } from "../../cluster/api/drain-script.ts";
+import { deletePodsScript, evictScript } from "../../cluster/api/drain-script.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { uncordonCommand } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -25,7 +25,7 @@ type DrainStep = Step<"drain" | "drain-node">;
 /** The interval between two progress reports about the remaining pods. */
 const reportSeconds = 15;
 /** The extra time that terminating pods get after `oc` has stopped waiting for them. */
-const endingSeconds = 60;
+const terminationSeconds = 60;
 
 /** The number of pods that fit into one delete command. */
 const podsPerDeletion = 200;
@@ -36,11 +36,11 @@ export async function deleteFinishedPods(
   { host, node, pods }: Step<"delete-finished">,
 ): Promise<void> {
   for (const namespace of new Set(pods.map((pod) => pod.namespace))) {
-    const some = pods.filter((pod) => pod.namespace === namespace);
-    for (let from = 0; from < some.length; from += podsPerDeletion) {
+    const inNamespace = pods.filter((pod) => pod.namespace === namespace);
+    for (let from = 0; from < inNamespace.length; from += podsPerDeletion) {
       await requireChangeAllowed(context);
       const { code, stdout } = await remoteHostOf(context, host).run(
-        deletionScript(nodeNameOf(node, context.change), namespace, some.slice(from, from + podsPerDeletion)),
+        deletePodsScript(nodeNameOf(node, context.change), namespace, inNamespace.slice(from, from + podsPerDeletion)),
         { what: `deleting finished pods of ${node}`, deadline: 90, ok: "any" },
       );
       if (code !== 0)
@@ -48,7 +48,7 @@ export async function deleteFinishedPods(
     }
   }
   const uids = new Set(pods.map(({ uid }) => uid));
-  await pollUntilDone(context, `the finished pods of ${node} are gone`, endingSeconds, async () => {
+  await pollUntilDone(context, `the finished pods of ${node} are gone`, terminationSeconds, async () => {
     const left = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
     return left.length === 0 ? { done: true } : { seen: firstFew(left.map(namespacedName)) };
   }).catch(async (error: unknown) => {
@@ -65,10 +65,12 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   const started = Date.now();
   try {
     await awaitEvictedPods(context, step);
-    const lost = await drainOrLoseAnswer(context, step);
-    await pollUntilDone(context, `nothing left to move on ${step.node}`, endingSeconds, async () => {
-      const left = await lookAtPodsLeft(context, step);
-      return left.pods.length === 0 ? { done: true } : { seen: podsLeftInWords(step.node, left.pods, left.budgets) };
+    const lost = await attemptDrain(context, step);
+    await pollUntilDone(context, `nothing left to move on ${step.node}`, terminationSeconds, async () => {
+      const left = await queryPodsLeft(context, step);
+      return left.pods.length === 0
+        ? { done: true }
+        : { seen: describeRemainingPods(step.node, left.pods, left.budgets) };
     }).catch((error: unknown) => {
       throw lost === undefined ? error : new Error(`${lost.message}; ${messageOf(error)}`, { cause: lost });
     });
@@ -76,12 +78,12 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
     // If Pulumi has exited or the lock is lost, change nothing more. The next run continues from the hosts' state.
     await requireChangeAllowed(context);
     const elapsed = Math.round((Date.now() - started) / 1000);
-    throw new Error(await blockedDrainInWords(context, step, error, elapsed), { cause: error });
+    throw new Error(await describeBlockedDrain(context, step, error, elapsed), { cause: error });
   }
 }
 
 /** Returns the error if the command's result was lost. The remaining pods then show how far the drain got. */
-async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
+async function attemptDrain(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);
     if (code !== 0) throw new DrainFailure(code, stdout);
@@ -105,11 +107,11 @@ class DrainFailure extends Error {
 /** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
   const { node, flags, timeout } = step;
-  const alive = new PassThrough();
+  const keepAlive = new PassThrough();
   const drained = remoteHostOf(context, step.host).run(evictScript(nodeNameOf(node, context.change), flags, timeout), {
     what: `draining ${node}`,
     deadline: timeout + 30,
-    stdin: () => alive,
+    stdin: () => keepAlive,
     ok: "any",
   });
   const ended = drained.then(
@@ -131,27 +133,27 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
     }
   } finally {
     // Closing the command's standard input stops a drain that is still running.
-    alive.end();
+    keepAlive.end();
     await ended;
   }
 }
 
 const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string> =>
-  lookAtPodsLeft(context, step).then(
-    ({ pods, budgets }) => podsLeftInWords(step.node, pods, budgets) || "nothing to move",
+  queryPodsLeft(context, step).then(
+    ({ pods, budgets }) => describeRemainingPods(step.node, pods, budgets) || "nothing to move",
     (error: unknown) => `it could not be asked (${messageOf(error)})`,
   );
 
-async function lookAtPodsLeft(
+async function queryPodsLeft(
   context: StepContext,
   { host, node, pinned }: DrainStep,
 ): Promise<{ pods: readonly PodFacts[]; budgets: PdbFacts | Unknown }> {
   const pods = (await queryPods(context, host, node)).filter((pod) => mustMove(pod, pinned));
   if (pods.length === 0) return { pods, budgets: { unknown: "no pod is left" } };
-  return { pods, budgets: await askForBudgets(remoteHostOf(context, host), [node], context.change) };
+  return { pods, budgets: await probePdbs(remoteHostOf(context, host), [node], context.change) };
 }
 
-async function blockedDrainInWords(
+async function describeBlockedDrain(
   context: StepContext,
   step: DrainStep,
   error: unknown,
@@ -159,21 +161,23 @@ async function blockedDrainInWords(
 ): Promise<string> {
   const { node, timeout } = step;
   const what = elapsed >= timeout ? "is blocked" : "failed";
-  const standing = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
-  if (step.do === "drain-node") return `${standing}\n${messageOf(error)}`;
-  const head = `${standing}; etcd was not touched, and nothing that comes later was done`;
-  const now =
-    step.back === undefined ? await describeWayBack(context, node) : await returnToService(context, node, step.back);
-  return [`${head}.`, ...now, messageOf(error)].join("\n");
+  const status = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
+  if (step.do === "drain-node") return `${status}\n${messageOf(error)}`;
+  const head = `${status}; etcd was not touched, and nothing that comes later was done`;
+  const nextSteps =
+    step.back === undefined
+      ? await describeManualRollback(context, node)
+      : await returnToService(context, node, step.back);
+  return [`${head}.`, ...nextSteps, messageOf(error)].join("\n");
 }
 
 /** With `drain.blocked: leave`, describes the host's current state, how to continue, and how to roll back manually. */
-async function describeWayBack({ session, change }: StepContext, node: string): Promise<string[]> {
+async function describeManualRollback({ session, change }: StepContext, node: string): Promise<string[]> {
   session.forget();
   const { world } = await session.look(change);
-  const standing = nodeStanding(world, change, node);
-  const stays = nodeStandingInWords(standing);
-  const lines = standing.out.filter((balancer) => balancer in world.balancers);
+  const status = nodeServiceStatus(world, change, node);
+  const statusText = describeNodeStatus(status);
+  const lines = status.out.filter((balancer) => balancer in world.balancers);
   const back = [
     uncordonCommand(nodeNameOf(node, change)),
     ...(lines.length === 0
@@ -181,13 +185,13 @@ async function describeWayBack({ session, change }: StepContext, node: string): 
       : [
           `put its server lines back on ${lines.join(", ")} (each file as it was is kept beside it, ending in .before-<run>) and reload`,
         ]),
-    ...standing.out
+    ...status.out
       .filter((balancer) => !lines.includes(balancer))
       .map((balancer) => `put it back into the pool of ${balancer}`),
     "put its line back into openshift-masters:masters and run `pulumi up`",
   ];
   return [
-    `${node} stays ${stays === "" ? "in service" : stays}, as openshift-masters:drain.blocked (leave) says; its controllers stay off.`,
+    `${node} stays ${statusText === "" ? "in service" : statusText}, as openshift-masters:drain.blocked (leave) says; its controllers stay off.`,
     `To go on: remove what blocks and run \`pulumi up\` again. To keep ${node}: ${back.join("; then ")}.`,
   ];
 }

@@ -1,6 +1,6 @@
 /** Plans what the drains of masters and nodes have in common: deleting finished pods and evicting the others. */
-import { type ReadyPods, controllerInWords, pinnedControllers, podsToMove } from "../../actions/drain/applications.ts";
-import { budgetInWords, firstFew, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
+import { type ReadyPods, describeController, pinnedControllers, podsToMove } from "../../actions/drain/applications.ts";
+import { describePdb, firstFew, namespacedName, dryRunDrain } from "../../actions/drain/dry-run.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
@@ -9,7 +9,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 
-export function planDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {
+export function planPodDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {
   if (pods.length === 0) return [];
   const namespaces = [...new Set(pods.map(({ namespace }) => namespace))];
   return [
@@ -39,11 +39,11 @@ export function evictionOf(
   change: Change,
 ): Omit<Steps["drain"], "back"> & Required<Pick<ShownStep, "title" | "commands">> & Pick<ShownStep, "notes"> {
   const { timeout } = change.settings.drain;
-  const risk = (name: string) => change.settings.acknowledge.includes(`${name}:${node}`);
+  const isAcknowledged = (name: string) => change.settings.acknowledge.includes(`${name}:${node}`);
   const flags = [
     "--ignore-daemonsets",
-    ...(risk("evict-bare-pods") ? ["--force"] : []),
-    ...(risk("local-data") ? ["--delete-local-data"] : []),
+    ...(isAcknowledged("evict-bare-pods") ? ["--force"] : []),
+    ...(isAcknowledged("local-data") ? ["--delete-local-data"] : []),
   ];
   return {
     node,
@@ -52,27 +52,27 @@ export function evictionOf(
     awaits,
     pinned: pinnedControllers(node, world),
     ...(awaits.length > 0 && {
-      notes: [`first waits until the moved pods of ${firstFew(awaits.map(controllerInWords))} are ready elsewhere`],
+      notes: [`first waits until the moved pods of ${firstFew(awaits.map(describeController))} are ready elsewhere`],
     }),
-    title: `drain ${node}: ${movingPodsInWords(podsToMove(node, world))}`,
+    title: `drain ${node}: ${describeEvictions(podsToMove(node, world))}`,
     commands: [
-      ...budgetsInWords(node, pods, world.budgets),
+      ...describePdbs(node, pods, world.budgets),
       sh`oc adm drain ${nodeNameOf(node, change)} ${flags} --timeout=${timeout}s`,
     ],
   };
 }
 
-const movingPodsInWords = (pods: readonly PodFacts[]): string => {
-  const some = pods.slice(0, 5).map(namespacedName);
+const describeEvictions = (pods: readonly PodFacts[]): string => {
+  const shown = pods.slice(0, 5).map(namespacedName);
   return pods.length === 0
     ? "no pod to move now"
-    : `${pods.length} to move: ${some.join(", ")}${pods.length > some.length ? ", …" : ""}`;
+    : `${pods.length} to move: ${shown.join(", ")}${pods.length > shown.length ? ", …" : ""}`;
 };
 
-function budgetsInWords(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown | undefined): string[] {
+function describePdbs(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown | undefined): string[] {
   if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];
-  const { blocking, slow } = rehearseDrain(node, pods, facts);
+  const { blocking, slow } = dryRunDrain(node, pods, facts);
   return [...blocking, ...slow].map(
-    ({ budget, pods: held }) => `# ${held.length} of them under the budget ${budgetInWords(budget)}`,
+    ({ budget, pods: held }) => `# ${held.length} of them under the budget ${describePdb(budget)}`,
   );
 }

@@ -1,7 +1,7 @@
 /** Plans the drains of leaving nodes in waves, and scales down routers or registries that no longer have a host. */
 import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
 import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
-import { finishedPodsInTheWay, namespacedName } from "../../actions/drain/dry-run.ts";
+import { blockingFinishedPods, namespacedName } from "../../actions/drain/dry-run.ts";
 import { ocCommand, uncordonCommand } from "../../cluster/commands.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
@@ -10,7 +10,7 @@ import { requireClusterFacts } from "../../engine/model/planner.ts";
 import type { Step, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
-import { evictionOf, planDeletion } from "./plan-eviction.ts";
+import { evictionOf, planPodDeletion } from "./plan-eviction.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -23,15 +23,15 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** An SSH connection to a master has eight channels. Each drain uses one, and two more for its progress queries. */
-const drainsOnOneMaster = 2;
+const maxDrainsPerMaster = 2;
 
 /** Puts each node into the first wave that is not full and whose nodes have none of the same `shares` keys. */
-function wavesOf(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
+function assignWaves(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
   const waves: NodeToDrain[][] = [];
   for (const node of nodes) {
-    const isApart = (other: NodeToDrain): boolean =>
+    const isIndependent = (other: NodeToDrain): boolean =>
       other.isBlocked === node.isBlocked && ![...node.shares].some((key) => other.shares.has(key));
-    const wave = waves.find((others) => others.length < atOnce && others.every(isApart));
+    const wave = waves.find((others) => others.length < atOnce && others.every(isIndependent));
     if (wave === undefined) waves.push([node]);
     else wave.push(node);
   }
@@ -44,23 +44,24 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   const { room: facts } = world;
   if (facts !== undefined && "unknown" in facts)
     throw new FactsUnavailable(`what the pods want could not be asked: ${facts.unknown}`);
-  const room = facts && simulateRescheduling(facts, change);
+  const capacity = facts && simulateRescheduling(facts, change);
   const { pods } = requireClusterFacts(world);
   const masters = stayingMasters(change);
-  const atOnce = Math.min(change.settings.drain.atOnce, drainsOnOneMaster * masters.length);
-  const waves = wavesOf(nodesToDrain(world, change), atOnce);
+  const atOnce = Math.min(change.settings.drain.atOnce, maxDrainsPerMaster * masters.length);
+  const waves = assignWaves(nodesToDrain(world, change), atOnce);
   const awaited = planAwaitedPods([...leavingMasters(change), ...waves.flat().map(({ name }) => name)], world, change);
   const drains = waves.flatMap((wave, number) =>
-    wave.flatMap((node, at): Step[] => {
-      const through = masters[at % masters.length] ?? "";
+    wave.flatMap((node, index): Step[] => {
+      const through = masters[index % masters.length] ?? "";
       const awaits = awaited.get(node.name) ?? [];
-      const finished = finishedPodsInTheWay(node.name, pods[node.name] ?? [], world.budgets);
-      return [...planDeletion(node.name, through, finished), nodeDrainStep(node, through, awaits, world, change)].map(
-        (step) => ({ ...step, wave: { number, node: node.name } }),
-      );
+      const finished = blockingFinishedPods(node.name, pods[node.name] ?? [], world.budgets);
+      return [
+        ...planPodDeletion(node.name, through, finished),
+        nodeDrainStep(node, through, awaits, world, change),
+      ].map((step) => ({ ...step, wave: { number, node: node.name } }));
     }),
   );
-  const scalings = (room?.scalings ?? []).filter(({ to }) => to > 0);
+  const scalings = (capacity?.scalings ?? []).filter(({ to }) => to > 0);
   return [...drains, ...scalings.map((scaling) => scaleStep(scaling, masters[0] ?? ""))];
 }
 
@@ -86,7 +87,7 @@ function nodeDrainStep(
   };
 }
 
-export const scaleWords = ({ workload: { kind, name, namespace }, from, to }: Steps["scale"]): string[] => [
+export const scaleArgs = ({ workload: { kind, name, namespace }, from, to }: Steps["scale"]): string[] => [
   "scale",
   `${kind}/${name}`,
   "-n",
@@ -101,6 +102,6 @@ const scaleStep = ({ why, ...scaling }: Scaling, host: string): Step<"scale"> =>
   ...scaling,
   line: "scale",
   title: `scale ${namespacedName(scaling.workload)} from ${scaling.from} to ${scaling.to}: no host is left for more`,
-  commands: [ocCommand(scaleWords(scaling))],
+  commands: [ocCommand(scaleArgs(scaling))],
   notes: [why],
 });

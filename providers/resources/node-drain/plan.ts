@@ -1,6 +1,6 @@
 /** Plans the cordons and drains of leaving hosts, and the rollback for a master whose drain is blocked. */
 import { type ReadyPods, planAwaitedPods, podsToMove } from "../../actions/drain/applications.ts";
-import { finishedPodsInTheWay, isEvictable } from "../../actions/drain/dry-run.ts";
+import { blockingFinishedPods, isEvictable } from "../../actions/drain/dry-run.ts";
 import type { ClusterNode, PodFacts } from "../../cluster/api/facts.ts";
 import { cordonCommand, uncordonCommand } from "../../cluster/commands.ts";
 import { checkCommand } from "../../cluster/haproxy/server-state.ts";
@@ -15,20 +15,20 @@ import { type Change, type Planner, type World, isAcknowledgedGone } from "../..
 import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { dropHostServers } from "../../formats/haproxy/edit.ts";
-import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { evictionOf, planDeletion } from "./plan-eviction.ts";
+import { evictionOf, planPodDeletion } from "./plan-eviction.ts";
 import { planNodeDrains } from "./plan-nodes.ts";
 
 /** The leaving masters that are put back into service after a blocked drain. */
-export interface ReturningHosts {
+export interface DrainRollback {
   readonly hosts: HostAddresses;
   /** Whether to uncordon the Node. This is only true if the same plan cordoned it. */
   readonly uncordon: boolean;
   /** The former positions of the masters' server lines, by load balancer. */
-  readonly knownLines: Readonly<Record<string, KnownLines>>;
+  readonly knownLines: Readonly<Record<string, RecordedLines>>;
 }
 
 declare module "../../engine/model/step.ts" {
@@ -49,7 +49,7 @@ declare module "../../engine/model/step.ts" {
       /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to go. */
       readonly pinned: readonly string[];
       /** What to roll back if the drain is blocked. If undefined, nothing is rolled back. */
-      readonly back: ReturningHosts | undefined;
+      readonly back: DrainRollback | undefined;
     };
   }
 }
@@ -75,7 +75,7 @@ function planMasterDrains(world: World, change: Change): Step[] {
   const through = stayingMasters(change)[0] ?? "";
   const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
   const awaited = planAwaitedPods(leaving, world, change);
-  return leaving.flatMap((node, at): Step[] => {
+  return leaving.flatMap((node, index): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
     const cordon = cordonSteps(facts, change);
@@ -83,10 +83,10 @@ function planMasterDrains(world: World, change: Change): Step[] {
     const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
     if (isDrained || isAcknowledgedGone(node, world, change)) return cordon;
     // If this drain is blocked, the masters that would be drained later are put back into service too.
-    const others = leaving.slice(at).filter((name) => !isAcknowledgedGone(name, world, change));
+    const others = leaving.slice(index).filter((name) => !isAcknowledgedGone(name, world, change));
     return [
       ...cordon,
-      ...planDeletion(node, through, finishedPodsInTheWay(node, cluster.pods[node] ?? [], world.budgets)),
+      ...planPodDeletion(node, through, blockingFinishedPods(node, cluster.pods[node] ?? [], world.budgets)),
       planDrainStep(world, change, {
         node,
         others,
@@ -130,17 +130,17 @@ function planDrainStep(
         ? [
             `#   ${node} stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)`,
           ]
-        : returnInWords(world, change, node, back)),
+        : describeRollback(world, change, node, back)),
     ],
   };
 }
 
 /** Lists the rollback commands for the printed plan, as far as they are known in advance. */
-function returnInWords(
+function describeRollback(
   world: World,
   change: Change,
   node: string,
-  { hosts, uncordon, knownLines }: ReturningHosts,
+  { hosts, uncordon, knownLines }: DrainRollback,
 ): string[] {
   const names = Object.keys(hosts);
   return [
@@ -165,7 +165,7 @@ function rememberedServers(
   world: World,
   change: Change,
   balancer: string,
-  knownLines: KnownLines,
+  knownLines: RecordedLines,
   name: string,
 ): string[] | string {
   const facts = world.balancers[balancer];

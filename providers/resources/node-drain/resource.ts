@@ -26,7 +26,7 @@ export const nodeDrain = {
   retiresNodes: "while the Node is there",
   extraFacts: ["budgets", "room"],
   plan: planDrain,
-  summarize: drainInBrief,
+  summarize: summarizeDrain,
   actions: {
     cordon: { apply: cordonNode, changes: "cluster" },
     "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
@@ -36,9 +36,9 @@ export const nodeDrain = {
   },
 } satisfies ResourceDefinition;
 
-const mostTurnsNamed = 4;
+const maxWavesListed = 4;
 
-function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change): PartSummary {
+function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Change): PartSummary {
   const scalings = steps.flatMap((step) =>
     step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
   );
@@ -57,14 +57,14 @@ function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change
     ({ number }) => number,
   );
   if (waves.size === 0) {
-    const some = pods.length === 0 ? "" : `: ${truncatedList(pods.map(namespacedName), 2)}`;
-    return { what: "drain", on: `${formatHosts(nodes, change)}: ${count}${some}` };
+    const examples = pods.length === 0 ? "" : `: ${truncatedList(pods.map(namespacedName), 2)}`;
+    return { what: "drain", on: `${formatHosts(nodes, change)}: ${count}${examples}` };
   }
   const turns = [
     nodes.filter((node) => !isLeavingNode(node, change)),
     ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
   ].filter((turn) => turn.length > 0);
-  if (turns.length > mostTurnsNamed)
+  if (turns.length > maxWavesListed)
     return { what: "drain", on: `${count}: ${nodes.length} hosts in ${turns.length} turns` };
   return { what: "drain", on: `${count}: ${turns.map((turn) => formatHosts(turn, change)).join(", then ")}` };
 }

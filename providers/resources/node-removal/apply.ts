@@ -1,5 +1,5 @@
 /** Stops a leaving host's node service, deletes its Node, and verifies that the Node does not register again. */
-import { noteHeartbeats } from "../../actions/collect-cluster.ts";
+import { recordHeartbeats } from "../../actions/collect-cluster.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { disableService, remoteHostOf, queryNodes } from "../../engine/lifecycle/step-context.ts";
@@ -8,7 +8,7 @@ import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
-import { withWorkBeside } from "../../remote/machine/concurrently.ts";
+import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 
 /** The etcd member must be removed before the Node, because a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
@@ -25,8 +25,8 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
 
 /** This is the first step after all restarts, so it also records the kubelet heartbeats for the final verification. */
 export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
-  withWorkBeside(async (begin) => {
-    begin(() => noteHeartbeats(context));
+  withBackgroundTasks(async (begin) => {
+    begin(() => recordHeartbeats(context));
     await disableService(context, host, unit);
   });
 

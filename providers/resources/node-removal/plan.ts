@@ -20,14 +20,14 @@ declare module "../../engine/model/step.ts" {
 export const planNodeRemoval: Planner = (world, change) =>
   Object.keys(leavingAs(change, "node")).flatMap((node): Step[] => {
     const facts = leavingMasterFacts(world, change, node);
-    const there = requireClusterFacts(world).nodes.some((candidate) => candidate.name === node);
-    const isPlain = isLeavingNode(node, change);
+    const hasNode = requireClusterFacts(world).nodes.some((candidate) => candidate.name === node);
+    const isPlainNode = isLeavingNode(node, change);
     // Without its Node, nothing shows that the machine still belongs to this cluster, so it is left unchanged.
-    if (isPlain && !there) return [];
+    if (isPlainNode && !hasNode) return [];
     // Stopping flanneld also stops docker, which may be running an etcd member.
-    const flannel = isPlain && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
+    const flannel = isPlainNode && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
-    if (!there) return services;
+    if (!hasNode) return services;
     const name = nodeNameOf(node, change);
     const host = stayingMasters(change)[0] ?? "";
     const commands = [deleteNodeCommand(name)];

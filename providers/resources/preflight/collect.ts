@@ -15,7 +15,11 @@ import { withLogIns, withRejoining, withStaying } from "../../engine/model/chang
 import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 
-export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: boolean): Promise<DecisionFacts> {
+export async function collectDecisionFacts(
+  session: Session,
+  ledger: Ledger,
+  isFirstRun: boolean,
+): Promise<DecisionFacts> {
   const { settings, chain } = session;
   const arrivals = listOperations(ledger).filter(
     ({ operation }) => operation.direction === "in" && isUnfinished(operation),
@@ -30,14 +34,14 @@ export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: 
   );
 
   // The cluster is queried through the first master that answers, so masters that may not be in it yet come last.
-  const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);
+  const maybeNotJoined = new Set([...added, ...arrivals.map(({ name }) => name)]);
   const declared = stayingHosts(change);
-  const stays = { ...filterKeys(declared, (name) => !doubtful.has(name)), ...declared };
+  const ordered = { ...filterKeys(declared, (name) => !maybeNotJoined.has(name)), ...declared };
   const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
   const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...loginsOf(change) };
-  const asks = isFirstRun ? (["undeclared"] as const) : doubtful.size > 0 ? (["allNodes"] as const) : [];
-  const wanted = withLogIns(withRejoining(withStaying(change, stays), joins), logIns);
-  const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), asks);
+  const extraFacts = isFirstRun ? (["undeclared"] as const) : maybeNotJoined.size > 0 ? (["allNodes"] as const) : [];
+  const wanted = withLogIns(withRejoining(withStaying(change, ordered), joins), logIns);
+  const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), extraFacts);
 
   // If a node has no Node object, only its machine id can show whether the address still belongs to that node.
   const index = nodeIndexOf(world);

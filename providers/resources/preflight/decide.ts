@@ -1,15 +1,15 @@
 /** Decides the operations of a run, once, from the ledger, the configuration and the facts. */
 import { decideMembers } from "../../checks/etcd/member-changes.ts";
-import { releaseIdentities } from "../../checks/host-identities.ts";
+import { clearReplacedIdentities } from "../../checks/host-identities.ts";
 import { resumeInherited, unclearOperations } from "./inherited.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
 import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/departures.ts";
-import { decideLateReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";
+import { decideUnfinishedReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
-import { shareRun } from "../../checks/shared-runs.ts";
+import { combineOperations } from "../../checks/shared-runs.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import type { Decision, DecisionFacts, DecisionInput } from "../../engine/ledger/decision.ts";
-import { withRecordedEnds } from "../../engine/ledger/ends.ts";
+import { closeFinishedOperations } from "../../engine/ledger/ends.ts";
 import {
   type Ledger,
   type OperationRole,
@@ -39,7 +39,7 @@ export interface DecisionContext {
 }
 
 /** Unreachable flannel nodes and etcd members that are down still need their files edited when they are back. */
-const hasSilentHostsIn = (world: World, change: Change): boolean =>
+const hasUnreachableHosts = (world: World, change: Change): boolean =>
   membersDown(change).length > 0 ||
   (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
 
@@ -48,8 +48,8 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const { settings } = survey;
   const newId = (role: OperationRole, name: string): string =>
     `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
-  const known = resumeInherited(withRecordedEnds(stored, world, survey), facts, newId);
-  const settled = withoutOpenOperations(known);
+  const known = resumeInherited(closeFinishedOperations(stored, world, survey), facts, newId);
+  const noneOpen = withoutOpenOperations(known);
   const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
   /** Returns a Change with the declared hosts, and with the returns that are open in the given ledger. */
   const declared = (returning: Ledger): Change =>
@@ -57,19 +57,19 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const surveyed: DecisionInput = {
     ledger: known,
     world,
-    change: declared(settled),
+    change: declared(noneOpen),
     isFirstRun: context.isFirstRun,
-    hasSilentHosts: hasSilentHostsIn(world, survey),
+    hasSilentHosts: hasUnreachableHosts(world, survey),
     newId,
   };
 
   // Returns are decided first, because all other decisions depend on which masters remain.
   const returns = decideReturns(surveyed);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
-  const change = declared(withOperations(settled, "master", { ...operationsOn(settled, "master"), ...openReturns }));
+  const change = declared(withOperations(noneOpen, "master", { ...operationsOn(noneOpen, "master"), ...openReturns }));
   const situation = { ...surveyed, change };
   const retirements = decideRetirements(situation, survey);
-  const lateReturns = decideLateReturns(situation, returns);
+  const lateReturns = decideUnfinishedReturns(situation, returns);
   const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
   const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
   // A master's line may be deleted without starting a retirement. Its former etcd member may then still be listed.
@@ -79,10 +79,10 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
 
   let ledger = withOperations(withOperations(known, "master", masters), "etcd", members);
   ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
-  ledger = withField(ledger, "identity", releaseIdentities(known, ledger, world, change));
+  ledger = withField(ledger, "identity", clearReplacedIdentities(known, ledger, world, change));
   ledger = withDeclaredLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
   ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
-  const shared = shareRun(ledger, situation, nodes.present);
+  const shared = combineOperations(ledger, situation, nodes.present);
   const unclear = unclearOperations(shared.ledger);
   const wrongHosts = [...retirements.refusals, ...nodes.refusals];
   const refusals = wrongHosts.length > 0 ? wrongHosts : refuseOldState(retirements, nodes.deleted, situation);

@@ -8,15 +8,15 @@ import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
 import { refuseDeclaredAgain } from "../../checks/list-of-masters/changed-list.ts";
 import { refuseEmptyMachines } from "../../checks/list-of-masters/new-machines.ts";
-import { refuseOtherReturn } from "../../checks/list-of-masters/returning-masters.ts";
-import { fieldOf, linesIn, withField } from "../../engine/ledger/ledger.ts";
+import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
+import { fieldOf, declaredHostsIn, withField } from "../../engine/ledger/ledger.ts";
 import type { DecidesRun, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { surveyHosts } from "./collect.ts";
+import { collectDecisionFacts } from "./collect.ts";
 import { decide } from "./decide.ts";
 import { runPreflightChecks } from "./run-checks.ts";
 
@@ -59,20 +59,22 @@ export const preflight = {
   decide: async (session, olds, stored) => {
     const isFirstRun = !("masters" in olds);
     const context = { run: session.set, isFirstRun, acknowledged: olds.acknowledge ?? [] };
-    return decide(stored, await surveyHosts(session, stored, isFirstRun), context);
+    return decide(stored, await collectDecisionFacts(session, stored, isFirstRun), context);
   },
   checkChange: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
-    const again = refuseDeclaredAgain(world, change, before, stored);
+    const redeclared = refuseDeclaredAgain(world, change, before, stored);
     const first =
-      again.length > 0 ? again : [...refuseOtherReturn(world, change), ...refuseEmptyMachines(world, change, before)];
+      redeclared.length > 0
+        ? redeclared
+        : [...refuseWrongReturnHost(world, change), ...refuseEmptyMachines(world, change, before)];
     if (first.length > 0) return { refusals: first, passing: [], notes: [] };
     const resumed = resumedRetirements(stored);
-    const judged = runPreflightChecks(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
-    const isRefused = judged.refusals.length + judged.passing.length > 0;
-    return isRefused ? { ...judged, refusals: [...unclear, ...judged.refusals] } : judged;
+    const result = runPreflightChecks(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
+    const isRefused = result.refusals.length + result.passing.length > 0;
+    return isRefused ? { ...result, refusals: [...unclear, ...result.refusals] } : result;
   },
   recordObserved: (world, change, { ledger, stored, acknowledged }) => {
-    const masters = linesIn(stored, "master");
+    const masters = declaredHostsIn(stored, "master");
     const before = Object.keys(masters).length === 0 ? undefined : masters;
     const identities = identitiesToKeep(world, change, { known: fieldOf(ledger, "identity"), before, acknowledged });
     const identified = withRememberedEgress(withField(ledger, "identity", identities), world, change);

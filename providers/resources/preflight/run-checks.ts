@@ -3,9 +3,9 @@
  * reported, because other refusals would be misleading. Work done by an interrupted run never causes a refusal.
  */
 import { etcdHealth } from "../../actions/etcd/health.ts";
-import { checkBackupRoom } from "../../checks/backups-and-room.ts";
-import { checkRoom } from "../../checks/capacity.ts";
-import { checkAuthorities } from "../../checks/certificate-authorities.ts";
+import { checkBackupSpace } from "../../checks/backups-and-room.ts";
+import { checkCapacity } from "../../checks/capacity.ts";
+import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
 import { checkDrains, checkNodeServices } from "../../checks/drain.ts";
@@ -20,15 +20,20 @@ import { refuseTakenFromDeclared } from "../../checks/list-of-masters/departures
 import { checkReturns } from "../../checks/list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "../../checks/list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "../../checks/load-balancers.ts";
-import { checkLeavingNodes, checkPoolsOfNodes, checkRoutersElsewhere } from "../../checks/nodes/checks.ts";
+import { checkLeavingNodes, checkPoolsOfNodes, checkUnmanagedRouters } from "../../checks/nodes/checks.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "../../checks/notes.ts";
-import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "../../checks/other-files.ts";
-import { checkChangedHosts, checkEarlyAcceptance } from "../../checks/reaching-the-hosts/changed-hosts.ts";
+import {
+  checkEdits,
+  checkUnreachableNodes,
+  checkUndeclaredNodes,
+  checkUnmarkedComments,
+} from "../../checks/other-files.ts";
+import { checkChangedHosts, checkPrematureRisks } from "../../checks/reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "../../checks/reaching-the-hosts/clocks.ts";
 import {
   checkLeavingHosts,
   checkStayingHosts,
-  refuseCommonSilence,
+  refuseAllUnreachable,
 } from "../../checks/reaching-the-hosts/unreachable.ts";
 import {
   refuseAmbiguousNodes,
@@ -36,7 +41,7 @@ import {
   refuseUnknownAddresses,
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
-import { checkLeftovers, refuseAskingInVain } from "../../checks/who-still-asks-a-leaving-master.ts";
+import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/who-still-asks-a-leaving-master.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -47,10 +52,10 @@ import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
 /** For these checks, the leaving hosts include the leaving nodes. */
-const checksOfNodesToo = new Set([
+const checksIncludingNodes = new Set([
   checkPoolsOfNodes,
   checkDrains,
-  checkRoom,
+  checkCapacity,
   checkInventory,
   checkUndeclaredNodes,
   checkLeftovers,
@@ -71,10 +76,10 @@ export function runPreflightChecks(
   acknowledged: readonly string[] = [],
   resumed: readonly string[] = [],
 ): PreflightResult {
-  const cause = refuseCommonSilence(world, change);
+  const cause = refuseAllUnreachable(world, change);
   if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
   const unknown = refuseUnknownAddresses(world, change);
-  const wrong = [
+  const wrongHosts = [
     // A mistyped address is reported together with the other changes to the list of masters.
     ...(unknown.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
     ...unknown,
@@ -83,9 +88,9 @@ export function runPreflightChecks(
     ...refuseWrongAddresses(world, onlyLeavingAs(change, "master"), before),
     ...refuseAmbiguousNodes(world, change),
     ...refuseEtcdElsewhere(world, change),
-    ...refuseAskingInVain(world, change),
+    ...refuseOcOnLeavingMaster(world, change),
   ];
-  if (wrong.length > 0) return { refusals: wrong, passing: [], notes: [] };
+  if (wrongHosts.length > 0) return { refusals: wrongHosts, passing: [], notes: [] };
   const checks: PreflightCheck[] = [
     checkListChange,
     checkStayingHosts,
@@ -107,17 +112,17 @@ export function runPreflightChecks(
     checkNodeServices,
     checkLeavingNodes,
     checkPoolsOfNodes,
-    checkRoutersElsewhere,
+    checkUnmanagedRouters,
     checkDrains,
-    checkRoom,
-    checkAuthorities,
+    checkCapacity,
+    checkCaHandOver,
     checkInventory,
-    checkNodes,
+    checkUnreachableNodes,
     checkUndeclaredNodes,
-    checkBackupRoom,
+    checkBackupSpace,
     checkEtcdEndpoints,
     checkEdits,
-    checkUnmarkedNotes,
+    checkUnmarkedComments,
     checkLeftovers,
     checkHostsFiles,
     checkControllersLease,
@@ -125,20 +130,22 @@ export function runPreflightChecks(
     checkCordonedMasters,
     checkGoneHosts,
     checkWaitingRestarts,
-    checkEarlyAcceptance,
+    checkPrematureRisks,
   ];
   const results = checks.map((check) =>
-    runCheck(check.name, () => check(world, checksOfNodesToo.has(check) ? withLeavingNodes(change) : change, before)),
+    runCheck(check.name, () =>
+      check(world, checksIncludingNodes.has(check) ? withLeavingNodes(change) : change, before),
+    ),
   );
   results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
   const all = mergeCheckResults(results);
   const [refusals, passing] = [dedupeRefusals(all.refusals), dedupeRefusals(all.passing)];
-  const isPassing = isElectingLeader(world, change);
+  const isTemporary = isElectingLeader(world, change);
   return {
     ...all,
-    refusals: isPassing ? [] : refusals,
-    passing: isPassing ? [...refusals, ...passing] : passing,
+    refusals: isTemporary ? [] : refusals,
+    passing: isTemporary ? [...refusals, ...passing] : passing,
     notes: [...new Set(all.notes)],
   };
 }

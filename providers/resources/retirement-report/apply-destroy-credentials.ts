@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../../backup/store/local-archive.ts";
-import { objectionToDestroying, retiredAs } from "../../checks/destroying-credentials.ts";
+import { findReasonNotToDestroy, retiredAs } from "../../checks/destroying-credentials.ts";
 import { probeDestroyableFiles } from "../../cluster/credentials/collect.ts";
 import { destroyFilesScript, shredFileCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { HashedFile } from "../../cluster/credentials/facts.ts";
@@ -17,7 +17,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { readOwnMachineId } from "../../remote/machine/local-host.ts";
 
 /** The number of files with distinct contents that one command destroys. */
-const atOnce = 50;
+const filesPerCommand = 50;
 
 /** `shred` overwrites a file three times and renames it once per letter of its name, with a sync each time. */
 const secondsPerFile = 6;
@@ -34,34 +34,34 @@ export async function destroyCredentials(
   const { session, change, say } = context;
   const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
   const host = remoteHostOf(context, name);
-  const there = await probeDestroyableFiles(host, table, root);
-  if (there.length === 0) {
+  const found = await probeDestroyableFiles(host, table, root);
+  if (found.length === 0) {
     say(`${name}: none of the credentials that may be destroyed is there`);
     return;
   }
   const machine = await checkPermission(context, name);
   const folder = join(session.archive, name);
-  const saved = await savedFiles(folder, { name, machine }, new Set(there.flatMap(archiveKeysOf)));
+  const saved = await findArchivedFiles(folder, { name, machine }, new Set(found.flatMap(archiveKeysOf)));
   if (saved === undefined) throw credentialsKept(name, `no archive of it in ${folder} is whole`);
-  const ours = there
+  const archived = found
     .filter((file) => archiveKeysOf(file).some((key) => saved.has(key)))
-    .toSorted((a, b) => rankOf(a) - rankOf(b));
-  const contents = [...new Set(ours.map(({ sha256 }) => sha256))];
+    .toSorted((a, b) => destroyOrderOf(a) - destroyOrderOf(b));
+  const contents = [...new Set(archived.map(({ sha256 }) => sha256))];
   const errors: string[] = [];
-  for (let from = 0; from < contents.length; from += atOnce) {
-    const now = contents.slice(from, from + atOnce);
-    const files = ours.filter(({ sha256 }) => now.includes(sha256));
+  for (let from = 0; from < contents.length; from += filesPerCommand) {
+    const batch = contents.slice(from, from + filesPerCommand);
+    const files = archived.filter(({ sha256 }) => batch.includes(sha256));
     const { stderr } = await host.run(destroyFilesScript(machine, files, root), {
       what: "destroying credentials",
       deadline: 30 + secondsPerFile * files.length,
     });
     errors.push(...lastLines(stderr, 3));
   }
-  const still = new Set((await probeDestroyableFiles(host, table, root)).map(({ path }) => path));
-  const left = ours.filter(({ path }) => still.has(path));
-  if (left.length > 0) throw new Error(notDestroyed(name, left, errors));
-  say(`${name}: ${ours.length} files with credentials are destroyed; the archives in ${folder} hold them`);
-  const unsaved = there.filter((file) => !ours.includes(file)).map(({ path }) => path);
+  const stillPresent = new Set((await probeDestroyableFiles(host, table, root)).map(({ path }) => path));
+  const left = archived.filter(({ path }) => stillPresent.has(path));
+  if (left.length > 0) throw new Error(describeRemainingFiles(name, left, errors));
+  say(`${name}: ${archived.length} files with credentials are destroyed; the archives in ${folder} hold them`);
+  const unsaved = found.filter((file) => !archived.includes(file)).map(({ path }) => path);
   if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
 }
 
@@ -69,10 +69,11 @@ export async function destroyCredentials(
 async function checkPermission({ session, learnt, change: wanted }: StepContext, name: string): Promise<string> {
   session.forget();
   const { world, change } = await session.look(wanted);
-  const here = await readOwnMachineId();
-  const why = objectionToDestroying(name, { world, change, known: learnt.known, here });
+  const localMachineId = await readOwnMachineId();
+  const reason = findReasonNotToDestroy(name, { world, change, known: learnt.known, here: localMachineId });
   const machine = learnt.known[name]?.machine;
-  if (why !== undefined || machine === undefined) throw credentialsKept(name, why ?? "its machine id is not known");
+  if (reason !== undefined || machine === undefined)
+    throw credentialsKept(name, reason ?? "its machine id is not known");
   return machine;
 }
 
@@ -80,7 +81,7 @@ async function checkPermission({ session, learnt, change: wanted }: StepContext,
  * Users' kubeconfigs are destroyed first, because the master's own files show which servers belong to
  * this cluster. master-config.yaml is next: without it, no later backup is taken of the partly emptied host.
  */
-const rankOf = ({ path }: HashedFile): number =>
+const destroyOrderOf = ({ path }: HashedFile): number =>
   isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
 
 /** The key includes the path, because a return can only restore a file that is archived under its own path. */
@@ -88,15 +89,15 @@ export const archiveKey = (path: string, sha256: string): string => `${sha256} $
 const archiveKeysOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
   [path, listedAs].map((name) => archiveKey(name, sha256));
 
-const howToGoOn =
+const nextStepsText =
   "run `pulumi up` again; or set openshift-masters:credentials to keep, and the next `pulumi up` reports the commands to do it by hand";
 
-const credentialsKept = (name: string, why: string): Refusal =>
-  new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${why}. Mend that and ${howToGoOn}`);
+const credentialsKept = (name: string, reason: string): Refusal =>
+  new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${reason}. Mend that and ${nextStepsText}`);
 
-const notDestroyed = (name: string, left: readonly HashedFile[], errors: readonly string[]): string =>
+const describeRemainingFiles = (name: string, left: readonly HashedFile[], errors: readonly string[]): string =>
   `${left.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
-  `Destroy them there as root: ${shredFileCommands(left.slice(0, 12)).join("; ")}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
+  `Destroy them there as root: ${shredFileCommands(left.slice(0, 12)).join("; ")}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${nextStepsText}`;
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifest = z.object({
@@ -129,7 +130,7 @@ interface CandidateArchive {
  * Searches a machine's archives, newest first, for the wanted files (given by `archiveKey`). An archive only counts if
  * its hash matches its manifest. Returns the keys that were found, or undefined if no archive is intact.
  */
-export async function savedFiles(
+export async function findArchivedFiles(
   folder: string,
   { name, machine }: { readonly name: string; readonly machine: string },
   wanted: ReadonlySet<string>,

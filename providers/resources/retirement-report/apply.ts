@@ -1,5 +1,5 @@
 /** Verifies that the cluster works as before, and reports on each retired host. It changes nothing. */
-import { askForProof } from "../../actions/collect-cluster.ts";
+import { queryClusterProgress } from "../../actions/collect-cluster.ts";
 import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -7,12 +7,12 @@ import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context
 import { hostNamesOf, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { ClusterProof } from "../../engine/pages/end-page.ts";
+import type { ClusterVerification } from "../../engine/pages/end-page.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { ownValue } from "../../formats/collections.ts";
-import { mostProofSeconds } from "./plan.ts";
+import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
-import { type Trouble, addAnswer, noProgress, troublesOf } from "./regressions.ts";
+import { type Regression, updateProgress, noProgress, findRegressions } from "./regressions.ts";
 
 /** An unreachable host is reported as unreachable, and does not fail the step. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
@@ -37,27 +37,27 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
 }
 
 /** Leases are renewed every 2 s, and kubelets send a heartbeat every 10 s. */
-const secondsBetweenAnswers = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
+const pollIntervalSeconds = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
 
-export async function proveCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterProof> {
+export async function verifyCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterVerification> {
   const { learnt, change } = context;
   const names = new Map(
     Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
   const masters = stayingMasters(change);
   const started = Date.now();
-  let [proof, questions] = [{ ...noProgress, first: learnt.heard }, 0];
+  let [progress, queries] = [{ ...noProgress, first: learnt.heard }, 0];
   const troubles = await pollUntilDone(
     context,
     "the cluster goes on as before",
-    mostProofSeconds,
+    maxVerifySeconds,
     async () => {
       // Query the masters in turn, in case one of them cannot answer.
-      const facts = await askForProof(context, masters[questions++ % masters.length] ?? step.host);
+      const facts = await queryClusterProgress(context, masters[queries++ % masters.length] ?? step.host);
       const now = Date.now() / 1000;
       const elapsed = now - started / 1000;
-      proof = addAnswer(proof, facts, now);
-      const current: Trouble[] = troublesOf(facts, proof, now, {
+      progress = updateProgress(progress, facts, now);
+      const current: Regression[] = findRegressions(facts, progress, now, {
         before: learnt.before,
         leaving: Object.keys(leavingAs(withLeavingNodes(change), "node")),
         declared: (node) => names.get(node) ?? node,
@@ -65,11 +65,11 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
         elapsed,
       });
       // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
-      return elapsed >= mostProofSeconds - 1 || !current.some(({ passes }) => passes)
+      return elapsed >= maxVerifySeconds - 1 || !current.some(({ passes }) => passes)
         ? { done: current.map(({ says }) => says) }
         : { seen: current.map(({ says }) => says).join("; ") };
     },
-    secondsBetweenAnswers,
+    pollIntervalSeconds,
   );
   for (const line of troubles) context.say(line);
   if (troubles.length === 0) context.say("every Node is Ready, the controllers are led, and no moved pod waits");

@@ -8,7 +8,7 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
-import { staysOtherwise } from "../../engine/model/search-patterns.ts";
+import { keepsAnotherRole } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -38,34 +38,34 @@ declare module "../../engine/model/step.ts" {
 /** Credentials are destroyed before the report, so that it lists what is left. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
-  return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, at): Step[] => {
+  return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, index): Step[] => {
     const facts = world.hosts[host];
     const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
     const as = retiredAs(host, change);
     // Nodes are not backed up, so their credentials are never destroyed.
-    const isSaved = as !== "node" && !staysOtherwise(host, world, change);
+    const isSaved = as !== "node" && !keepsAnotherRole(host, world, change);
     const destroys = change.settings.credentials === "destroy" && gone === undefined && isSaved;
-    const there = destroys ? "which credentials are left on it" : "which credentials are on it";
+    const subject = destroys ? "which credentials are left on it" : "which credentials are on it";
     return [
-      ...(destroys ? [destruction(host, change)] : []),
+      ...(destroys ? [destroyStep(host, change)] : []),
       {
         do: "report",
         host,
         findings: all.filter(({ leaving }) => leaving === host),
         notSwept: unsearchedPlaces(world),
         gone,
-        ...(destroys ? { destroyed: true } : at === 0 && { beside: true }),
+        ...(destroys ? { destroyed: true } : index === 0 && { beside: true }),
         ...(as !== "master" && { as }),
         title:
           as === "staying master"
             ? "report who still names its etcd; nothing is changed"
-            : `report who still names it, and ${gone === undefined ? there : "what must be assumed to be on it"}; nothing is changed`,
+            : `report who still names it, and ${gone === undefined ? subject : "what must be assumed to be on it"}; nothing is changed`,
       },
     ];
   });
 };
 
-function destruction(host: string, change: Change): Step {
+function destroyStep(host: string, change: Change): Step {
   const { directory, archive } = change.settings.backup;
   return {
     do: "destroy-credentials",
@@ -76,18 +76,18 @@ function destruction(host: string, change: Change): Step {
   };
 }
 
-export const mostProofSeconds = 120;
+export const maxVerifySeconds = 120;
 
 /** Plans the read-only verification of the cluster, if a host leaves or joins in this run. */
-export function planProof(world: World, change: Change): Step[] {
+export function planVerification(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (hasNoOperations(change) || host === undefined) return [];
-  const since = Math.max(0, ...stayingMasters(change).map((name) => startOfApi(world, name)));
-  const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${mostProofSeconds} s at most; nothing is changed`;
+  const since = Math.max(0, ...stayingMasters(change).map((name) => apiStartTime(world, name)));
+  const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${maxVerifySeconds} s at most; nothing is changed`;
   return [{ do: "prove-cluster", host, since, title }];
 }
 
-function startOfApi({ hosts }: World, name: string): number {
+function apiStartTime({ hosts }: World, name: string): number {
   const facts = hosts[name];
   if (!isReachable(facts)) return 0;
   return facts.listeners.find(({ port }) => port === facts.apiPort)?.since ?? 0;

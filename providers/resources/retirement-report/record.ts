@@ -1,6 +1,6 @@
 /** Builds the final report on a retired host for the stack's outputs, and renders it as text. */
-import { isLeftToPeople } from "../../checks/leftovers/findings.ts";
-import { findingsInWords } from "../../checks/leftovers/format.ts";
+import { needsManualFix } from "../../checks/leftovers/findings.ts";
+import { describeFindings } from "../../checks/leftovers/format.ts";
 import { shredCommands, uncheckedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import { type Credential, type RetiredAs, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
@@ -26,12 +26,12 @@ export interface RetiredHost {
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
   const { name, at, findings, notSwept, seen, backupDirectory, destroyed, as } = host;
-  const mended = (outcome: Finding["outcome"]) =>
-    isLeftToPeople(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
+  const describeOutcome = (outcome: Finding["outcome"]) =>
+    needsManualFix(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
   const split = (left: boolean) =>
-    findingsInWords(
-      findings.filter(({ outcome }) => isLeftToPeople(outcome) === left),
-      mended,
+    describeFindings(
+      findings.filter(({ outcome }) => needsManualFix(outcome) === left),
+      describeOutcome,
     );
   const table = credentialsOf(name, backupDirectory, as);
   const common = {
@@ -52,14 +52,14 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
       destroy: uncheckedShredCommands(table),
     };
   }
-  const flaws = [
+  const problems = [
     ...(seen.whole ? [] : ["its answer or the search was cut short, so there may be more"]),
     ...(seen.openssl ? [] : ["it has no openssl: until when the certificates are valid is not known"]),
   ];
   return {
     ...common,
     reachable: true,
-    ...(flaws.length === 0 ? {} : { seen: flaws.join("; ") }),
+    ...(problems.length === 0 ? {} : { seen: problems.join("; ") }),
     credentials: seen.found.map(({ of, path, files, subject, notAfter, handling, reason }) => ({
       path,
       what: of.what,
@@ -83,22 +83,23 @@ function assumedCredentials(credential: Credential): KeptCredential[] {
 
 export function renderReport(name: string, record: RetirementRecord): string[] {
   const { credentials: kept } = record;
-  const loud = record.notMended.map((place) => `STILL THERE: ${place}`);
-  const still = [...loud, ...record.stillNamed];
+  const unfixed = record.notMended.map((place) => `STILL THERE: ${place}`);
+  const references = [...unfixed, ...record.stillNamed];
   const lines = [
-    `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
-    ...indented(still),
+    `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${references.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
+    ...indented(references),
     ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
     ...(record.dependents ? ["Before you turn it off or wipe it:", ...indented(record.dependents)] : []),
   ];
   if (record.as === "staying master") return lines;
-  if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
+  if (record.reachable)
+    lines.push(`${credentialsHeading(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
   else
     lines.push(
       `It could not be looked at (${record.seen ?? "no answer"}): assume that whoever has its disks has all of these:`,
     );
   if (kept.length === 0) return [...lines, "  none of those that are known"];
-  lines.push(...grouped(kept));
+  lines.push(...renderByKind(kept));
   if (record.destroy.length > 0)
     lines.push(
       `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
@@ -115,7 +116,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   ];
 }
 
-const headOf = ({ destroyed }: RetirementRecord): string =>
+const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
     ? "The credentials on it were destroyed; left are backups and etcd's data, files to review, and what no archive of it holds"
     : "Retiring ended none of the credentials on it; these are there now";
@@ -123,15 +124,16 @@ const headOf = ({ destroyed }: RetirementRecord): string =>
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
 /** Renders one line for each kind of credential, with the latest expiry date of its certificates. */
-function grouped(kept: readonly KeptCredential[]): string[] {
+function renderByKind(kept: readonly KeptCredential[]): string[] {
   const kindOf = ({ what, reason }: KeptCredential): string =>
     reason === undefined ? what : `${what} (review: ${reason})`;
-  return [...groupBy(kept, kindOf)].map(([what, some]) => {
-    const ends = some.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
-    const subjects = [...new Set(some.flatMap(({ subject }) => subject ?? []))];
-    const paths = some.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
-    const until = ends.length === 0 ? "" : `, valid until ${ends.at(-1)?.slice(0, 10) ?? ""}`;
-    const who = subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
-    return `  ${what}${until}${who}: ${truncatedList(paths, 12)}`;
+  return [...groupBy(kept, kindOf)].map(([what, group]) => {
+    const expiries = group.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
+    const subjects = [...new Set(group.flatMap(({ subject }) => subject ?? []))];
+    const paths = group.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
+    const until = expiries.length === 0 ? "" : `, valid until ${expiries.at(-1)?.slice(0, 10) ?? ""}`;
+    const subjectList =
+      subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
+    return `  ${what}${until}${subjectList}: ${truncatedList(paths, 12)}`;
   });
 }

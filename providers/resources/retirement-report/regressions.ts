@@ -1,37 +1,37 @@
 /** Finds what works worse in the cluster than before the run, and describes each problem in one sentence. */
 import { isEvictable } from "../../actions/drain/dry-run.ts";
-import { type ClusterBefore, controllerKey } from "../../cluster/api/facts.ts";
+import { type InitialClusterState, controllerKey } from "../../cluster/api/facts.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
-import type { NodeBeat, PendingPod, ProofFacts } from "../../cluster/api/progress.ts";
+import type { NodeHeartbeat, PendingPod, VerificationFacts } from "../../cluster/api/progress.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
-export interface Trouble {
+export interface Regression {
   readonly says: string;
   /** True if the problem may be temporary, so the verification keeps waiting. */
   readonly passes: boolean;
 }
 
 /** Kubelets and controllers use their own clocks, so only a changing timestamp shows that they are running. */
-export interface ProofProgress {
+export interface VerifyProgress {
   /** The time of each Node's last heartbeat when the Node was first queried. */
   readonly first: Readonly<Record<string, number>>;
   readonly leases: WatchedLeases;
 }
-export const noProgress: ProofProgress = { first: {}, leases: {} };
+export const noProgress: VerifyProgress = { first: {}, leases: {} };
 
 /** @param at the time of the query in seconds, by this machine's clock */
-export const addAnswer = (
-  { first, leases }: ProofProgress,
-  { nodes, leases: now }: ProofFacts,
+export const updateProgress = (
+  { first, leases }: VerifyProgress,
+  { nodes, leases: current }: VerificationFacts,
   at: number,
-): ProofProgress => ({
+): VerifyProgress => ({
   first: { ...Object.fromEntries(nodes.map(({ name, heard }) => [name, heard])), ...first },
-  leases: watchLeases(leases, now, at),
+  leases: watchLeases(leases, current, at),
 });
 
-export interface ProofQuestion {
-  readonly before: ClusterBefore;
+export interface VerifyContext {
+  readonly before: InitialClusterState;
   /** The declared names of the leaving hosts. */
   readonly leaving: readonly string[];
   /** Maps a Node's name to the declared host name. */
@@ -43,46 +43,55 @@ export interface ProofQuestion {
 }
 
 /** The maximum expected difference between two hosts' clocks, in seconds. */
-const mostClockSkew = 60;
+const maxClockSkew = 60;
 /** The time that the scheduler gets to retry a pod that it could not schedule. */
 const secondsToReschedule = 30;
-const [mostNames, mostSentences] = [3, 12];
+const [maxNames, maxSentences] = [3, 12];
 
-export function troublesOf(facts: ProofFacts, proof: ProofProgress, at: number, known: ProofQuestion): Trouble[] {
+export function findRegressions(
+  facts: VerificationFacts,
+  progress: VerifyProgress,
+  at: number,
+  known: VerifyContext,
+): Regression[] {
   const all = [
-    ...facts.unknown.map((why) => passingTrouble(`the cluster could not be asked: ${why}`)),
-    ...nodeTroubles(facts.nodes, proof, known),
-    ...unrenewedLeases(proof.leases, at).map(passingTrouble),
-    ...podTroubles(facts.pending, known),
+    ...facts.unknown.map((why) => transientRegression(`the cluster could not be asked: ${why}`)),
+    ...nodeRegressions(facts.nodes, progress, known),
+    ...unrenewedLeases(progress.leases, at).map(transientRegression),
+    ...podRegressions(facts.pending, known),
   ];
-  const more = all.slice(mostSentences);
+  const more = all.slice(maxSentences);
   return more.length === 0
     ? all
-    : [...all.slice(0, mostSentences), { says: `and ${more.length} more`, passes: more.some(({ passes }) => passes) }];
+    : [...all.slice(0, maxSentences), { says: `and ${more.length} more`, passes: more.some(({ passes }) => passes) }];
 }
 
-const passingTrouble = (says: string): Trouble => ({ says, passes: true });
+const transientRegression = (says: string): Regression => ({ says, passes: true });
 
-function nodeTroubles(nodes: readonly NodeBeat[], { first }: ProofProgress, known: ProofQuestion): Trouble[] {
+function nodeRegressions(
+  nodes: readonly NodeHeartbeat[],
+  { first }: VerifyProgress,
+  known: VerifyContext,
+): Regression[] {
   const { before, leaving, declared, since } = known;
   const wasReady = before.nodes ?? {};
   const staying = nodes
     .map((node) => ({ ...node, name: declared(node.name), first: first[node.name] ?? node.heard }))
     .filter(({ name }) => !leaving.includes(name));
-  const isThere = new Set(staying.map(({ name }) => name));
-  const gone = Object.keys(wasReady).filter((name) => wasReady[name] && !isThere.has(name) && !leaving.includes(name));
-  const isHeard = (node: (typeof staying)[number]): boolean =>
-    node.heard === 0 || node.heard > node.first || (since > 0 && node.heard > (since + mostClockSkew) * 1000);
+  const existing = new Set(staying.map(({ name }) => name));
+  const gone = Object.keys(wasReady).filter((name) => wasReady[name] && !existing.has(name) && !leaving.includes(name));
+  const hasHeartbeat = (node: (typeof staying)[number]): boolean =>
+    node.heard === 0 || node.heard > node.first || (since > 0 && node.heard > (since + maxClockSkew) * 1000);
   const down = staying.filter(({ ready }) => !ready);
   const old = down.filter(({ name }) => wasReady[name] === false);
-  const why = ({ message }: NodeBeat): string => (message === "" ? "it gives no reason" : message);
+  const why = ({ message }: NodeHeartbeat): string => (message === "" ? "it gives no reason" : message);
   return [
-    ...troublesByReason(
+    ...describeByReason(
       down.filter((node) => !old.includes(node)),
-      (names, isSingle) => passingTrouble(`${names} ${isSingle ? "is" : "are"} NotReady: `),
+      (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} NotReady: `),
       why,
     ),
-    ...troublesByReason(
+    ...describeByReason(
       old,
       (names, isSingle) => ({
         says: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
@@ -90,27 +99,27 @@ function nodeTroubles(nodes: readonly NodeBeat[], { first }: ProofProgress, know
       }),
       why,
     ),
-    ...troublesByReason(
-      staying.filter((node) => node.ready && !isHeard(node)),
-      (names, isSingle) => passingTrouble(`${names} ${isSingle ? "is" : "are"} called Ready, but `),
+    ...describeByReason(
+      staying.filter((node) => node.ready && !hasHeartbeat(node)),
+      (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} called Ready, but `),
       () => "sent no heartbeat since the last API restarted; look at the node service there",
     ),
     ...(nodes.length === 0
       ? []
-      : troublesByReason(
+      : describeByReason(
           gone.map((name) => ({ name })),
-          (names, isSingle) => passingTrouble(`${names} ${isSingle ? "was" : "were"} Ready before this run, and `),
+          (names, isSingle) => transientRegression(`${names} ${isSingle ? "was" : "were"} Ready before this run, and `),
           () => "the cluster has no such Node any more",
         )),
   ];
 }
 
 /** Reports Pending pods that replace evicted pods. A replacement is recognized by having the same controller. */
-function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed }: ProofQuestion): Trouble[] {
+function podRegressions(pending: readonly PendingPod[], { before, leaving, elapsed }: VerifyContext): Regression[] {
   const moved = new Set(leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)));
-  const theirs = pending.filter((pod) => pod.controller !== "" && moved.has(controllerKey(pod)));
-  return troublesByReason(
-    theirs.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
+  const replacements = pending.filter((pod) => pod.controller !== "" && moved.has(controllerKey(pod)));
+  return describeByReason(
+    replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
     (names, isSingle, { placed, reason }) => ({
       says: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
       passes: placed || reason === "" || elapsed < secondsToReschedule,
@@ -120,14 +129,14 @@ function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed 
 }
 
 /** Writes one sentence for all items with the same reason, because a cluster may lose 300 Nodes at once. */
-function troublesByReason<T extends { readonly name: string }>(
-  some: readonly T[],
-  head: (names: string, isSingle: boolean, first: T) => Trouble,
+function describeByReason<T extends { readonly name: string }>(
+  items: readonly T[],
+  head: (names: string, isSingle: boolean, first: T) => Regression,
   reason: (item: T) => string,
-): Trouble[] {
-  return [...groupBy(some, reason)].map(([why, group]) => {
+): Regression[] {
+  return [...groupBy(items, reason)].map(([why, group]) => {
     const names = group.map(({ name }) => name);
-    const { says, passes } = head(truncatedList(names, mostNames), group.length === 1, group[0]);
+    const { says, passes } = head(truncatedList(names, maxNames), group.length === 1, group[0]);
     return { says: `${says}${why}`, passes };
   });
 }

@@ -5,7 +5,7 @@
  * the resource changes no host.
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
-import { planEnd } from "../../engine/ledger/ends.ts";
+import { planRecordFinished } from "../../engine/ledger/ends.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { retiringHosts } from "../../engine/model/change-hosts.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
@@ -13,8 +13,8 @@ import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
-import { proveCluster, reportRetirement } from "./apply.ts";
-import { planProof, planReport } from "./plan.ts";
+import { verifyCluster, reportRetirement } from "./apply.ts";
+import { planVerification, planReport } from "./plan.ts";
 
 export const retirementReport = {
   type: "RetirementReport",
@@ -23,7 +23,11 @@ export const retirementReport = {
   list: "masters",
   retiresNodes: "until done",
   extraFacts: ["leftovers", "sdn"],
-  plan: (world, change) => [...planProof(world, change), ...planReport(world, change), ...planEnd(change)],
+  plan: (world, change) => [
+    ...planVerification(world, change),
+    ...planReport(world, change),
+    ...planRecordFinished(change),
+  ],
   summarize: (steps, _world, change) => {
     const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
     if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
@@ -41,7 +45,7 @@ export const retirementReport = {
   },
   always: true,
   actions: {
-    "prove-cluster": { apply: proveCluster, changes: "nothing" },
+    "prove-cluster": { apply: verifyCluster, changes: "nothing" },
     "destroy-credentials": { apply: destroyCredentials, changes: "host" },
     report: { apply: reportRetirement, changes: "nothing" },
     "record-end": { apply: recordEnd, changes: "nothing" },

@@ -26,8 +26,8 @@ export const serviceEndpoints = {
   liveOutputs: (world) => {
     if (!isReachable(world.cluster) || world.cluster.unknown.length > 0) return {};
     const { addresses, ports } = world.cluster.endpoints;
-    const at = (port: string) =>
+    const addressesOnPort = (port: string) =>
       ports[port] === undefined ? [] : addresses.toSorted().map((address) => `${address}:${ports[port] ?? 0}`);
-    return { endpoints: { https: at("https"), dns: at("dns") } };
+    return { endpoints: { https: addressesOnPort("https"), dns: addressesOnPort("dns") } };
   },
 } satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "endpoints">>;

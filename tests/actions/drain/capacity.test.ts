@@ -3,19 +3,19 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { simulateRescheduling, workloadKey } from "../../../providers/actions/drain/capacity.ts";
-import { checkRoom } from "../../../providers/checks/capacity.ts";
+import { checkCapacity } from "../../../providers/checks/capacity.ts";
 import {
   type CapacityNode,
   type CapacityPod,
-  quantityOf,
+  parseQuantity,
   parseCapacityFacts,
 } from "../../../providers/cluster/api/capacity-facts.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
-import { roomNode, roomPod, routerPod } from "../../support/nodes-world.ts";
-import { changeWithout, healthyWorld, master, probed } from "../../support/world.ts";
+import { capacityNodeOf, capacityPodOf, routerPod } from "../../support/nodes-world.ts";
+import { changeWithout, healthyWorld, master, probeOutput } from "../../support/world.ts";
 
 const gibibyte = 2 ** 30;
 
@@ -26,9 +26,9 @@ const nodesLeaving = (...names: string[]): Change =>
     withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
   );
 
-function whyPending(pods: readonly CapacityPod[], staying: readonly CapacityNode[]): string[] {
+function pendingReasons(pods: readonly CapacityPod[], staying: readonly CapacityNode[]): string[] {
   const { pending } = simulateRescheduling(
-    { ...noObjects, nodes: [roomNode("node-1"), ...staying], pods },
+    { ...noObjects, nodes: [capacityNodeOf("node-1"), ...staying], pods },
     nodesLeaving("node-1"),
   );
   return pending.map(({ why }) => why);
@@ -48,16 +48,16 @@ describe("the output of the capacity probe", () => {
       "": 0,
       lots: 0,
     };
-    for (const [text, amount] of Object.entries(amounts)) assert.equal(quantityOf(text), amount, text);
+    for (const [text, amount] of Object.entries(amounts)) assert.equal(parseQuantity(text), amount, text);
   });
 
   it("gives a pod's requests as the sum of its containers, or its largest init container", () => {
     const row =
       "row&namespace=demo&name=a&ending=&label=x%2Fy+&owner=Job+j&node=n&tolerate=+Exists++&ask=1+1Mi&ask=+1Mi&first=2+1Ki&port=80+&near=0+a+In+b+c&near=1+d+Exists&apart=0+host+app+In+a&is=Ready+True+";
-    const facts = parseCapacityFacts(probed({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
+    const facts = parseCapacityFacts(probeOutput({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
     const [pod] = "pods" in facts ? facts.pods : [];
     assert.deepEqual(pod, {
-      ...roomPod("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
+      ...capacityPodOf("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
       asks: { cpu: 2, memory: 2 * 2 ** 20 },
       hostPorts: ["80/TCP"],
       tolerations: [{ key: "", value: "", effect: "", anyValue: true }],
@@ -72,19 +72,19 @@ describe("the output of the capacity probe", () => {
       `&owner=ReplicationController+app-${n}&mirror=&config=app&node=node-7&select=compute+true&tolerate=pressure+Exists++NoSchedule` +
       `&image=registry%2Fapp%40sha256%3A${"ab".repeat(32)}&ask=100m+128Mi&apart=0+hostname+app+In+app-${n}` +
       "&is=Initialized+True+&is=Ready+True+&is=ContainersReady+True+&is=PodScheduled+True+\n";
-    const input = probed({ pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0] });
+    const input = probeOutput({ pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0] });
     const script = `import { text } from "node:stream/consumers";
       import { parseCapacityFacts } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
       console.log(parseCapacityFacts(await text(process.stdin)).pods.length);`;
-    const words = ["--max-old-space-size=128", "--input-type=module", "-e", script];
-    assert.equal(spawnSync(process.execPath, words, { input, encoding: "utf8" }).stdout, "25000\n");
+    const args = ["--max-old-space-size=128", "--input-type=module", "-e", script];
+    assert.equal(spawnSync(process.execPath, args, { input, encoding: "utf8" }).stdout, "25000\n");
   });
 
   it("is unknown if the probe failed or its output was truncated", () => {
-    assert.deepEqual(parseCapacityFacts(probed({ pods: ["row&name=a\n", 0] })), {
+    assert.deepEqual(parseCapacityFacts(probeOutput({ pods: ["row&name=a\n", 0] })), {
       unknown: "pods: the answer was cut off",
     });
-    assert.deepEqual(parseCapacityFacts(probed({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
+    assert.deepEqual(parseCapacityFacts(probeOutput({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
       unknown: "objects: Forbidden",
     });
     assert.deepEqual(parseCapacityFacts(""), { unknown: "no answer" });
@@ -122,20 +122,26 @@ describe("a pod that would stay Pending", () => {
   ];
   it("is reported with the rule that excluded its last candidate hosts", () => {
     for (const [pod, node, why] of cases) {
-      const pods = [roomPod("web", "node-1", pod), roomPod("web", "node-2", { hostPorts: ["53/TCP"] })];
-      assert.deepEqual(whyPending(pods, [roomNode("node-2", node)]), why === undefined ? [] : [why]);
+      const pods = [capacityPodOf("web", "node-1", pod), capacityPodOf("web", "node-2", { hostPorts: ["53/TCP"] })];
+      assert.deepEqual(pendingReasons(pods, [capacityNodeOf("node-2", node)]), why === undefined ? [] : [why]);
     }
   });
 
   it("may be a pod that fits on its own, but not after the other pods are placed", () => {
-    const pods = ["a", "b", "c"].map((name) => roomPod(name, "node-1", { asks: { cpu: 0, memory: 5 * gibibyte } }));
-    assert.deepEqual(whyPending(pods, [roomNode("node-2"), roomNode("node-3")]), ["none of its hosts has 5 GiB free"]);
+    const pods = ["a", "b", "c"].map((name) =>
+      capacityPodOf(name, "node-1", { asks: { cpu: 0, memory: 5 * gibibyte } }),
+    );
+    assert.deepEqual(pendingReasons(pods, [capacityNodeOf("node-2"), capacityNodeOf("node-3")]), [
+      "none of its hosts has 5 GiB free",
+    ]);
   });
 
   it("is found quickly among 20,000 pods, of which 4,000 are evicted", () => {
-    const nodes = Array.from({ length: 200 }, (_, n) => roomNode(`node-${n}`));
+    const nodes = Array.from({ length: 200 }, (_, n) => capacityNodeOf(`node-${n}`));
     const asks = { cpu: 0.035, memory: 2 ** 20 };
-    const pods = nodes.flatMap(({ name }) => Array.from({ length: 100 }, (_, n) => roomPod(`app${n}`, name, { asks })));
+    const pods = nodes.flatMap(({ name }) =>
+      Array.from({ length: 100 }, (_, n) => capacityPodOf(`app${n}`, name, { asks })),
+    );
     const before = process.cpuUsage();
     const { pending } = simulateRescheduling(
       { ...noObjects, nodes, pods },
@@ -154,13 +160,13 @@ describe("a pod that would stay Pending", () => {
       }
     }
     const nodes = Array.from({ length: 20 }, (_, n) => ({
-      ...roomNode(`node-${n}`),
+      ...capacityNodeOf(`node-${n}`),
       labels: new Map([["host", `${n}`]]),
     }));
     const replica = (app: string, node: string): CapacityPod => {
       const labels = new CountedLabels(Object.entries({ tier: "web", app }));
       const from = [...labels].map(([key, value]) => ({ key, operator: "In", values: [value] }));
-      return roomPod(app, node, {
+      return capacityPodOf(app, node, {
         selector: new Map(),
         asks: { cpu: 0, memory: 0 },
         labels,
@@ -184,7 +190,7 @@ describe("a pod that would stay Pending", () => {
 });
 
 describe("routers and the registry", () => {
-  const nodes = ["infra-0", "infra-1", "node-1"].map((name) => roomNode(name));
+  const nodes = ["infra-0", "infra-1", "node-1"].map((name) => capacityNodeOf(name));
   const counts = (pods: readonly CapacityPod[], leaving = "infra-1", all = nodes): string[] =>
     simulateRescheduling({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
       ({ workload, from, to }) => `${workloadKey(workload)} ${from} ${to}`,
@@ -197,7 +203,7 @@ describe("routers and the registry", () => {
   });
 
   it("are not scaled if a host is free, or if they could never run on the leaving node", () => {
-    assert.deepEqual(counts(routers, "infra-1", [...nodes, roomNode("infra-2")]), []);
+    assert.deepEqual(counts(routers, "infra-1", [...nodes, capacityNodeOf("infra-2")]), []);
     assert.deepEqual(counts([...routers, routerPod("")], "node-1"), []);
   });
 
@@ -215,9 +221,9 @@ describe("routers and the registry", () => {
     const pods = [routerPod("infra-0"), routerPod(master(3))];
     const world = {
       ...healthyWorld(4),
-      room: { ...noObjects, nodes: [roomNode("infra-0"), roomNode(master(3))], pods },
+      room: { ...noObjects, nodes: [capacityNodeOf("infra-0"), capacityNodeOf(master(3))], pods },
     };
-    const { room } = checkRoom(world, changeWithout(4, [3]), undefined);
+    const { room } = checkCapacity(world, changeWithout(4, [3]), undefined);
     assert.deepEqual(room, [
       "1 pod asks for 0.5 CPU, 1 GiB; 1 host has 3.5 CPU, 7 GiB free; memory asked for: 13 % → 25 %",
       `would stay Pending: default/router-1-${master(3)}, since its host ports (80/TCP, 443/TCP) are taken`,

@@ -4,26 +4,27 @@ import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
-import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { master, memberIdOf, removalPlanOf } from "../../support/world.ts";
-import { PlayedEtcd } from "./fake-etcd.ts";
+import { FakeEtcd } from "./fake-etcd.ts";
 
 const versions = ["3.2.32", "3.4.27"] as const;
 const removalTask = (n: number) => `removing etcd member ${memberIdOf(n)}`;
 const [off, move, aside] = ["moving etcd.yaml away", "moving etcd's leadership", "setting etcd's data aside"] as const;
-const left = (count: number, leaving: readonly number[]) =>
+const remainingMembers = (count: number, leaving: readonly number[]) =>
   Array.from({ length: count }, (_, n) => n).filter((n) => !leaving.includes(n));
-const finishesInNoTime = async (work: () => Promise<unknown>) => assert.equal(await withPlayedClock(work), undefined);
+const finishesInNoTime = async (work: () => Promise<unknown>) => assert.equal(await withFakeClock(work), undefined);
 const purging = (change: Change): Change => ({
   ...change,
   settings: { ...change.settings, etcd: { hosts: {}, purge: true } },
 });
 /** Counts how often this command was sent to any host. */
-const times = (etcd: PlayedEtcd, what: string) => etcd.told.filter((message) => message.endsWith(`: ${what}`)).length;
+const countCommands = (etcd: FakeEtcd, what: string) =>
+  etcd.told.filter((message) => message.endsWith(`: ${what}`)).length;
 
 /** Asserts that the leaving members were removed completely. */
-function assertRemoved(etcd: PlayedEtcd, count: number, leaving: readonly number[]): void {
-  assert.deepEqual(etcd.members, left(count, leaving));
+function assertRemoved(etcd: FakeEtcd, count: number, leaving: readonly number[]): void {
+  assert.deepEqual(etcd.members, remainingMembers(count, leaving));
   assert.ok(etcd.leader !== undefined && etcd.members.includes(etcd.leader));
   for (const n of leaving) assert.equal(etcd.hosts[n]?.pod, false, `etcd of ${master(n)} is still on`);
   assert.deepEqual(etcd.plan(), []);
@@ -36,7 +37,7 @@ afterEach(() => mock.timers.reset());
 for (const version of versions)
   describe(`etcd ${version}`, () => {
     const played = (count: number, leaving: readonly number[], leader = 0) =>
-      new PlayedEtcd(version, count, removalPlanOf(count, leaving).change, leader);
+      new FakeEtcd(version, count, removalPlanOf(count, leaving).change, leader);
 
     it("removes a follower once, and then stops its pod", async () => {
       const etcd = played(4, [3]);
@@ -106,9 +107,9 @@ for (const version of versions)
     it("checks again and retries if the response is lost before the removal took effect", async () => {
       const etcd = played(4, [3]);
       etcd.before = (what) =>
-        what === removalTask(3) && times(etcd, removalTask(3)) === 1 ? etcd.lost(what) : undefined;
+        what === removalTask(3) && countCommands(etcd, removalTask(3)) === 1 ? etcd.lost(what) : undefined;
       await finishesInNoTime(() => etcd.up());
-      assert.equal(times(etcd, removalTask(3)), 2);
+      assert.equal(countCommands(etcd, removalTask(3)), 2);
       assert.match(etcd.said.join("\n"), /the answer to the removal was lost .*; reading the list back/);
       assertRemoved(etcd, 4, [3]);
     });
@@ -117,7 +118,7 @@ for (const version of versions)
       const etcd = played(4, [3]);
       etcd.after = (what) => (what === removalTask(3) ? etcd.lost(what) : undefined);
       await finishesInNoTime(() => etcd.up());
-      assert.equal(times(etcd, removalTask(3)), 1);
+      assert.equal(countCommands(etcd, removalTask(3)), 1);
       assertRemoved(etcd, 4, [3]);
     });
 
@@ -136,10 +137,10 @@ for (const version of versions)
           assertRemoved(etcd, 4, [3]);
         } else
           assert.match(
-            await failureInNoTime(() => etcd.up()),
+            await failureWithFakeClock(() => etcd.up()),
             /^every surviving etcd member is healthy and lists 3 members, twice: not so after 9\d s; last seen: master-0\.example\.com: .*no route to host/,
           );
-        assert.equal(times(etcd, removalTask(3)), 1);
+        assert.equal(countCommands(etcd, removalTask(3)), 1);
       }
     });
 
@@ -192,7 +193,7 @@ for (const version of versions)
       const begun = Date.now();
       etcd.before = (what) =>
         what === removalTask(3) ? { code: 1, stdout: "Error:  etcdserver: unhealthy cluster\n" } : undefined;
-      const message = await failureInNoTime(() => etcd.up());
+      const message = await failureWithFakeClock(() => etcd.up());
       assert.match(
         message,
         /^etcd member ed4f0efd277d7599 removed: not so after \d+ s; last seen: .*unhealthy cluster/,
@@ -207,11 +208,11 @@ for (const version of versions)
         what === removalTask(3) ? { code: 1, stdout: "Error: etcdserver: permission denied\x1b[2J\n" } : undefined;
       const begun = Date.now();
       assert.equal(
-        await failureInNoTime(() => etcd.up()),
+        await failureWithFakeClock(() => etcd.up()),
         `etcd on ${master(0)} did not remove member ${memberIdOf(3)}: Error: etcdserver: permission denied\\x1b[2J`,
       );
       assert.ok(Date.now() - begun < 5000);
-      assert.equal(times(etcd, removalTask(3)), 1);
+      assert.equal(countCommands(etcd, removalTask(3)), 1);
     });
 
     it("waits for a remaining member that is unhealthy for a few seconds", async () => {
@@ -221,7 +222,7 @@ for (const version of versions)
       host.ill = "failed to commit proposal: context deadline exceeded";
       setTimeout(() => (host.ill = ""), 20_000);
       await finishesInNoTime(() => etcd.up(steps));
-      assert.equal(times(etcd, removalTask(3)), 1);
+      assert.equal(countCommands(etcd, removalTask(3)), 1);
       assertRemoved(etcd, 4, [3]);
     });
 
@@ -231,7 +232,7 @@ for (const version of versions)
       (etcd.hosts[1] ?? assert.fail()).alarm = "NOSPACE";
       (etcd.hosts[0] ?? assert.fail()).alarm = "NOSPACE";
       const begun = Date.now();
-      const error = await withPlayedClock(() => etcd.up(steps));
+      const error = await withFakeClock(() => etcd.up(steps));
       assert.equal(error?.name, "Refusal");
       assert.match(
         error.message,
@@ -262,7 +263,7 @@ for (const version of versions)
           return undefined;
         };
         const begun = Date.now();
-        const error = await withPlayedClock(() => etcd.up());
+        const error = await withFakeClock(() => etcd.up());
         assert.equal(error?.name, "Refusal");
         assert.match(
           error.message,
@@ -271,11 +272,11 @@ for (const version of versions)
         assert.ok(Date.now() - begun > 85_000 && Date.now() - begun < 130_000, `${Date.now() - begun}`);
         assert.deepEqual(etcd.members, [0, 1, 2, 4]);
         assert.equal(etcd.hosts[3]?.pod, false);
-        assert.equal(times(etcd, removalTask(4)), 0);
+        assert.equal(countCommands(etcd, removalTask(4)), 0);
         etcd.after = () => undefined;
         host.ill = "";
         await finishesInNoTime(() => etcd.up());
-        assert.equal(times(etcd, removalTask(3)), 1);
+        assert.equal(countCommands(etcd, removalTask(3)), 1);
         assertRemoved(etcd, 5, [3, 4]);
       });
 
@@ -284,7 +285,7 @@ for (const version of versions)
         const steps = etcd.plan();
         (etcd.hosts[4] ?? assert.fail()).ill = "failed to commit proposal: context deadline exceeded";
         assert.match(
-          await failureInNoTime(() => etcd.up(steps)),
+          await failureWithFakeClock(() => etcd.up(steps)),
           /refusing to remove master-3\.example\.com from etcd before master-4/,
         );
         assert.deepEqual(etcd.told, []);
@@ -317,17 +318,17 @@ for (const version of versions)
       ] as const)
         it(`from ${count} members to ${count - leaving.length}, with ${master(leader)} as the leader`, async () => {
           const change = purging(removalPlanOf(count, leaving).change);
-          const whole = new PlayedEtcd(version, count, change, leader);
-          await finishesInNoTime(() => whole.up());
-          for (const at of whole.told.keys())
+          const undisturbed = new FakeEtcd(version, count, change, leader);
+          await finishesInNoTime(() => undisturbed.up());
+          for (const at of undisturbed.told.keys())
             for (const when of ["before", "after"] as const) {
-              const etcd = new PlayedEtcd(version, count, change, leader);
+              const etcd = new FakeEtcd(version, count, change, leader);
               etcd[when] = () => {
                 if (etcd.told.length <= at) return undefined;
                 etcd.dead = true;
                 return new Error("killed");
               };
-              await failureInNoTime(() => etcd.up());
+              await failureWithFakeClock(() => etcd.up());
               etcd.dead = false;
               etcd[when] = () => undefined;
               // Commands that the killed run had already sent continue on the host.
@@ -343,7 +344,7 @@ for (const version of versions)
     it("removes an unstarted member and the member of a dead host without contacting the host", async () => {
       for (const away of [true, false]) {
         const { change } = removalPlanOf(5, [3, 4], [`host-gone:${master(4)}`]);
-        const etcd = new PlayedEtcd(version, 5, change);
+        const etcd = new FakeEtcd(version, 5, change);
         const host = etcd.hosts[4] ?? assert.fail();
         host.reachable = !away;
         host.started = away;
@@ -359,15 +360,15 @@ for (const version of versions)
 
     it("sets the data aside if that is configured, but never while a remaining host still lists the member", async () => {
       const change = purging(removalPlanOf(4, [3]).change);
-      const etcd = new PlayedEtcd(version, 4, change);
+      const etcd = new FakeEtcd(version, 4, change);
       const step = etcd.plan().find((step) => step.do === "set-aside-data") ?? assert.fail();
       assert.match(
-        await failureInNoTime(() => etcd.up([step])),
+        await failureWithFakeClock(() => etcd.up([step])),
         /stays: master-0\.example\.com still lists its member ed4f/,
       );
       assert.deepEqual(etcd.told, []);
       await finishesInNoTime(() => etcd.up());
-      assert.equal(times(etcd, aside), 1);
+      assert.equal(countCommands(etcd, aside), 1);
       assertRemoved(etcd, 4, [3]);
     });
   });
@@ -375,7 +376,7 @@ for (const version of versions)
 describe("does not stop an etcd 3.2 leader first if too few other members would remain", () => {
   it("going from two members to one, the removal itself ends the leadership, as the plan says", async () => {
     const { change } = removalPlanOf(2, [1], ["below-three-masters"]);
-    const etcd = new PlayedEtcd("3.2.32", 2, change, 1);
+    const etcd = new FakeEtcd("3.2.32", 2, change, 1);
     assert.match(etcd.plan()[0]?.title ?? "", /^remove etcd member .*, which ends its leadership; judged anew/);
     await finishesInNoTime(() => etcd.up());
     assert.deepEqual(
@@ -385,11 +386,11 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     assertRemoved(etcd, 2, [1]);
   });
   it("neither stops nor removes the leader if a remaining member becomes unhealthy before the stop", async () => {
-    const etcd = new PlayedEtcd("3.2.32", 4, removalPlanOf(4, [3]).change, 3);
+    const etcd = new FakeEtcd("3.2.32", 4, removalPlanOf(4, [3]).change, 3);
     const steps = etcd.plan();
     assert.equal(steps[0]?.do, "stop-leader");
     (etcd.hosts[0] ?? assert.fail()).ill = "failed to commit proposal: context deadline exceeded";
-    const error = await withPlayedClock(() => etcd.up(steps));
+    const error = await withFakeClock(() => etcd.up(steps));
     assert.equal(error?.name, "Refusal");
     assert.match(
       error.message,
@@ -398,10 +399,10 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     assert.deepEqual(etcd.told, []);
   });
   it("never stops the leader of two members, even if a step requests it", async () => {
-    const etcd = new PlayedEtcd("3.2.32", 2, removalPlanOf(2, [1], ["below-three-masters"]).change, 1);
+    const etcd = new FakeEtcd("3.2.32", 2, removalPlanOf(2, [1], ["below-three-masters"]).change, 1);
     const stop: Step = { do: "stop-leader", host: master(1), member: memberIdOf(1), title: "stop" };
     assert.match(
-      await failureInNoTime(() => etcd.up([stop])),
+      await failureWithFakeClock(() => etcd.up([stop])),
       /without it 1 of 2 members are healthy, and a quorum needs 2$/,
     );
     assert.deepEqual(etcd.told, []);

@@ -14,8 +14,8 @@ import {
   type MemberAddress,
   type MemberSurvey,
   compactionsOf,
-  differingData,
-  isSettled,
+  groupsWithDifferentData,
+  isSurveyConclusive,
   isSurvey,
   revisionOf,
 } from "../../../providers/cluster/etcd/member-survey.ts";
@@ -26,12 +26,12 @@ import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "../../resources/etcd-snapshot/etcd.ts";
 import {
-  type Given,
+  type FakePart,
   changeWithout,
   master,
   masterAddress,
   memberIdOf,
-  probed,
+  probeOutput,
   removalPlanOf,
   withEtcd,
 } from "../../support/world.ts";
@@ -49,14 +49,14 @@ const host = {
   ask: ((script, options) =>
     thisMachine.ask(`PATH=${folder}/bin:$PATH\n${script}`, options)) satisfies ScriptRunner["ask"],
 };
-const look = (members = asked): Promise<MemberSurvey> => surveyThrough(host, members, 0.05);
+const runSurvey = (members = asked): Promise<MemberSurvey> => surveyThrough(host, members, 0.05);
 const putKeys = (n: number, ...pairs: [string, string][]) => pairs.forEach((pair) => etcds[n]?.ctl(3, "put", ...pair));
-const everywhere = (...pairs: [string, string][]) => etcds.forEach((_, n) => putKeys(n, ...pairs));
-const looksWritten = () => Number(spawnSync("grep", ["-c", "endpoint status", calls], { encoding: "utf8" }).stdout);
-const groups = (survey: MemberSurvey) => differingData(survey).map(({ names }) => names);
+const putKeysOnAll = (...pairs: [string, string][]) => etcds.forEach((_, n) => putKeys(n, ...pairs));
+const countAttempts = () => Number(spawnSync("grep", ["-c", "endpoint status", calls], { encoding: "utf8" }).stdout);
+const groups = (survey: MemberSurvey) => groupsWithDifferentData(survey).map(({ names }) => names);
 
 /** Redirects `https://10.0.0.1<n>:2379` to the n-th etcd, and `10.0.0.19` to none. Runs the script `more` first. */
-function lead(more = ""): void {
+function installEtcdctlWrapper(more = ""): void {
   mkdirSync(join(folder, "bin"), { recursive: true });
   const places = etcds.map(
     (etcd, n) => `https://10.0.0.1${n}:2379) cd ${etcd.folder}; set -- "$@" --endpoints unix://c:0 ;;`,
@@ -88,7 +88,7 @@ describe("a survey of real etcd processes", { skip }, () => {
       const [status] = parseEndpointStatus(etcd.ctl(3, "endpoint", "status", "-w", "json"));
       asked[`master-${n}`] = { id: status?.memberId ?? "", url: `https://10.0.0.1${n}:2379` };
     }
-    everywhere(["a", "1"], ["b", "2"], ["a", "3"]);
+    putKeysOnAll(["a", "1"], ["b", "2"], ["a", "3"]);
   });
   after(async () => {
     await Promise.all(etcds.map((etcd) => etcd.remove()));
@@ -96,30 +96,30 @@ describe("a survey of real etcd processes", { skip }, () => {
   });
 
   it("needs one attempt for equal data, and returns one revision and every hash", async () => {
-    lead();
-    const survey = await look();
+    installEtcdctlWrapper();
+    const survey = await runSurvey();
     assert.deepEqual([survey.through, survey.looks, survey.revision], ["master-0", 1, "4"]);
     for (const { status, hash, seen } of Object.values(survey.members)) {
       assert.equal(seen, "");
       assert.equal(revisionOf(status), "4");
       assert.ok(hash !== undefined && hash !== "none" && Number(hash.hash) > 0, JSON.stringify(hash));
     }
-    assert.deepEqual([groups(survey), compactionsOf(survey.members), isSettled(survey)], [[], ["-1"], true]);
-    assert.equal(looksWritten(), 3);
+    assert.deepEqual([groups(survey), compactionsOf(survey.members), isSurveyConclusive(survey)], [[], ["-1"], true]);
+    assert.equal(countAttempts(), 3);
   });
 
   it("compares a member that is ahead of the others at the revision that all have", async () => {
-    lead();
+    installEtcdctlWrapper();
     putKeys(1, ["only", "there"]);
-    const survey = await look();
+    const survey = await runSurvey();
     assert.deepEqual([survey.looks, survey.revision, groups(survey)], [1, "4", []]);
     putKeys(0, ["only", "there"]);
     putKeys(2, ["only", "there"]);
   });
 
   it("reports a dead member separately, without affecting the other results", async () => {
-    lead();
-    const survey = await look({ ...asked, "master-9": { id: "abc", url: "https://10.0.0.19:2379" } });
+    installEtcdctlWrapper();
+    const survey = await runSurvey({ ...asked, "master-9": { id: "abc", url: "https://10.0.0.19:2379" } });
     const { "master-9": dead, ...others } = survey.members;
     assert.deepEqual([dead?.status, dead?.hash], [undefined, undefined]);
     assert.match(dead?.seen ?? "", /deadline exceeded|refused|no such file/);
@@ -131,8 +131,8 @@ describe("a survey of real etcd processes", { skip }, () => {
   });
 
   it("detects that a different member responds than the listed one", async () => {
-    lead();
-    const survey = await look({ "master-0": { id: "1", url: "https://10.0.0.10:2379" } });
+    installEtcdctlWrapper();
+    const survey = await runSurvey({ "master-0": { id: "1", url: "https://10.0.0.10:2379" } });
     assert.deepEqual([survey.revision, survey.members["master-0"]?.status], ["", undefined]);
     assert.match(survey.members["master-0"]?.seen ?? "", /^member [0-9a-f]+ answers there, and not 1$/);
   });
@@ -141,19 +141,19 @@ describe("a survey of real etcd processes", { skip }, () => {
     etcds[0]?.ctl(3, "compact", "3");
     etcds[1]?.ctl(3, "compact", "3");
     // The third member compacts between the first attempt and the second.
-    lead(
+    installEtcdctlWrapper(
       `case "$url $*" in *12:2379*hashkv*) if [ -e ${folder}/looked ]; then (cd ${etcds[2]?.folder}; /usr/bin/etcdctl --endpoints unix://c:0 compact 3) >/dev/null 2>&1; fi; :>${folder}/looked ;; esac`,
     );
-    const survey = await look();
+    const survey = await runSurvey();
     assert.ok(survey.looks > 1, "settled at once");
-    assert.deepEqual([isSettled(survey), compactionsOf(survey.members), groups(survey)], [true, ["3"], []]);
+    assert.deepEqual([isSurveyConclusive(survey), compactionsOf(survey.members), groups(survey)], [true, ["3"], []]);
   });
 
   it("makes three attempts if one member never compacts, and does not compare its data", async () => {
     etcds[0]?.ctl(3, "compact", "4");
-    lead();
-    const survey = await look();
-    assert.deepEqual([survey.looks, isSettled(survey), groups(survey)], [3, false, []]);
+    installEtcdctlWrapper();
+    const survey = await runSurvey();
+    assert.deepEqual([survey.looks, isSurveyConclusive(survey), groups(survey)], [3, false, []]);
     assert.deepEqual(compactionsOf(survey.members).toSorted(), ["3", "4"]);
     etcds[1]?.ctl(3, "compact", "4");
     etcds[2]?.ctl(3, "compact", "4");
@@ -161,20 +161,20 @@ describe("a survey of real etcd processes", { skip }, () => {
 
   it("reports after one attempt that etcdctl 3.2 has no hashes", async () => {
     // This imitates 3.2.32, which prints its help and reports the unknown flag.
-    lead(
+    installEtcdctlWrapper(
       `case "$*" in *hashkv*) printf 'Error: unknown flag: --rev\\n\\nUsage:\\n  etcdctl endpoint [command]\\n' >&2; exit 1 ;; esac`,
     );
-    const survey = await look();
+    const survey = await runSurvey();
     assert.deepEqual(
       [survey.looks, ...Object.values(survey.members).map(({ hash }) => hash)],
       [1, "none", "none", "none"],
     );
-    assert.deepEqual([groups(survey), isSettled(survey)], [[], true]);
+    assert.deepEqual([groups(survey), isSurveyConclusive(survey)], [[], true]);
   });
 
   it("treats a response that cannot be parsed as no response", async () => {
-    lead(`case "$url $*" in *11:2379*status*) echo '[{"Endpoint":"x","Status":{}}]'; exit 0 ;; esac`);
-    const survey = await look();
+    installEtcdctlWrapper(`case "$url $*" in *11:2379*status*) echo '[{"Endpoint":"x","Status":{}}]'; exit 0 ;; esac`);
+    const survey = await runSurvey();
     assert.equal(survey.members["master-1"]?.status, undefined);
     assert.match(survey.members["master-1"]?.seen ?? "", /not a 64-bit member id|cannot make out/);
     assert.equal(survey.members["master-0"]?.seen, "");
@@ -184,20 +184,20 @@ describe("a survey of real etcd processes", { skip }, () => {
     putKeys(0, ["c", "yes"]);
     putKeys(1, ["c", "no"]);
     putKeys(2, ["c", "yes"]);
-    lead();
-    const survey = await look();
+    installEtcdctlWrapper();
+    const survey = await runSurvey();
     assert.deepEqual(
       [survey.looks, survey.revision, groups(survey)],
       [3, "6", [["master-0", "master-2"], ["master-1"]]],
     );
-    assert.equal(looksWritten(), 9);
+    assert.equal(countAttempts(), 9);
   });
 
   it("makes three attempts if two members are far behind, and reports each member's revision", async () => {
-    lead(
+    installEtcdctlWrapper(
       `case "$url $*" in *12:2379*status*) cd ${etcds[2]?.folder}; /usr/bin/etcdctl "$@" --endpoints unix://c:0 | sed 's/"revision":[0-9]*/"revision":5000/'; exit 0 ;; esac`,
     );
-    const survey = await look();
+    const survey = await runSurvey();
     assert.equal(survey.looks, 3);
     assert.equal(revisionOf(survey.members["master-2"]?.status), "5000");
     // The hash is taken at a revision that only the newest member has, so the other two are the ones behind.
@@ -208,13 +208,13 @@ describe("a survey of real etcd processes", { skip }, () => {
 
 describe("collecting the survey for the World", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const say =
+  const respond =
     (hash: number, without?: string): ((script: string) => string) =>
     (script) =>
-      probed(
+      probeOutput(
         Object.fromEntries(
           [...script.matchAll(/^say (\w+):(\d) at https:\/\/([\d.]+):2379/gm)].flatMap(
-            ([, what, n, address]): [string, Given][] => {
+            ([, what, n, address]): [string, FakePart][] => {
               if (`${what}:${n}` === without) return [];
               const at = [0, 1, 2, 3].find((index) => masterAddress(index) === address) ?? 0;
               const header = `"header":{"member_id":${BigInt(`0x${memberIdOf(at)}`)},"revision":7}`;
@@ -251,28 +251,31 @@ describe("collecting the survey for the World", () => {
     const { survey } = await surveyMembers(session, state, of);
     return { survey, scripts };
   };
-  const whole = say(5);
+  const complete = respond(5);
   /** This response lacks the status of master-0. */
-  const partly = say(5, "status:1");
+  const partial = respond(5, "status:1");
 
   it("queries through the first remaining master that responds", async () => {
-    const { survey, scripts } = await through({ [first]: whole, [second]: whole });
+    const { survey, scripts } = await through({ [first]: complete, [second]: complete });
     assert.ok(isSurvey(survey));
     assert.deepEqual([survey.through, survey.looks, Object.keys(survey.members).length], [first, 1, 4]);
     assert.deepEqual(scripts, [first, first]);
   });
   it("skips a master whose member is unhealthy", async () => {
-    const { survey } = await through({ [first]: whole, [second]: whole }, withEtcd(world, { healthy: false }, first));
+    const { survey } = await through(
+      { [first]: complete, [second]: complete },
+      withEtcd(world, { healthy: false }, first),
+    );
     assert.equal(isSurvey(survey) && survey.through, second);
   });
   it("tries a second master if the first fails or cannot reach all remaining members", async () => {
-    for (const answers of [{ [second]: whole }, { [first]: partly, [second]: whole }]) {
+    for (const answers of [{ [second]: complete }, { [first]: partial, [second]: complete }]) {
       const { survey } = await through(answers);
       assert.equal(isSurvey(survey) && survey.through, second);
     }
   });
   it("keeps the first master's partial result if the second cannot be queried", async () => {
-    const { survey } = await through({ [first]: partly });
+    const { survey } = await through({ [first]: partial });
     assert.ok(isSurvey(survey));
     assert.deepEqual(
       [survey.through, survey.members[first]?.status, survey.members[first]?.seen],
@@ -281,8 +284,8 @@ describe("collecting the survey for the World", () => {
   });
   it("does not try a second master because of a dead leaving member", async () => {
     const { scripts } = await through({
-      [first]: (script) => whole(script).replace(/^status:0 .*$/m, ""),
-      [second]: whole,
+      [first]: (script) => complete(script).replace(/^status:0 .*$/m, ""),
+      [second]: complete,
     });
     assert.deepEqual(scripts, [first, first]);
   });
@@ -297,7 +300,7 @@ describe("collecting the survey for the World", () => {
   ];
   for (const [what, state, of] of idle)
     it(`queries no host if ${what}`, async () => {
-      const { survey, scripts } = await through({ [first]: whole }, state, of);
+      const { survey, scripts } = await through({ [first]: complete }, state, of);
       assert.deepEqual([survey, scripts], [undefined, []]);
     });
 });

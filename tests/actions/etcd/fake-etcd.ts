@@ -3,7 +3,7 @@
  * output has the real format, and goes through our own parsers. The lab tests use real etcd.
  */
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { applyStep } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
@@ -14,13 +14,13 @@ import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import {
-  type Given,
+  type FakePart,
   healthyWorld,
   master,
   masterAddress,
   masterParts,
   memberIdOf,
-  probed,
+  probeOutput,
   startedAt,
 } from "../../support/world.ts";
 
@@ -29,13 +29,13 @@ interface EtcdctlAnswer {
   readonly stdout: string;
 }
 const answer = (stdout: string, code = 0): EtcdctlAnswer => ({ code, stdout });
-const wrong = (text: string): EtcdctlAnswer => answer(`Error: ${text}\n`, 1);
+const errorAnswer = (text: string): EtcdctlAnswer => answer(`Error: ${text}\n`, 1);
 
 /** The response of etcdctl 3.2 to a subcommand of a later version. */
-const unknown = (command: string): EtcdctlAnswer =>
-  wrong(`unknown command "${command}" for "etcdctl"\nRun 'etcdctl --help' for usage.`);
+const unknownCommand = (command: string): EtcdctlAnswer =>
+  errorAnswer(`unknown command "${command}" for "etcdctl"\nRun 'etcdctl --help' for usage.`);
 
-interface PlayedMember {
+interface FakeMember {
   /** Whether the manifest is in the static pods folder. If so, etcd runs, unless the member was removed. */
   pod: boolean;
   data: boolean;
@@ -46,8 +46,8 @@ interface PlayedMember {
   alarm: string;
 }
 
-export class PlayedEtcd {
-  readonly hosts: PlayedMember[];
+export class FakeEtcd {
+  readonly hosts: FakeMember[];
   /** The numbers of the masters that are members. */
   members: number[];
   /** Undefined while there is no leader. */
@@ -82,7 +82,7 @@ export class PlayedEtcd {
     }));
   }
 
-  #host(n: number): PlayedMember {
+  #host(n: number): FakeMember {
     const host = this.hosts[n];
     if (host === undefined) throw new Error(`there is no master ${n}`);
     return host;
@@ -109,7 +109,7 @@ export class PlayedEtcd {
       .replace(/,"leader":\d+/, this.leader === undefined ? "" : `,"leader":${BigInt(`0x${memberIdOf(this.leader)}`)}`);
   }
 
-  #parts(n: number): Record<string, Given> {
+  #parts(n: number): Record<string, FakePart> {
     const host = this.#host(n);
     const { health, alarms, v2, ...rest } = masterParts(n, this.hosts.length);
     delete rest["members"];
@@ -154,7 +154,7 @@ export class PlayedEtcd {
       hosts: Object.fromEntries(
         this.hosts.map(({ reachable }, n) => [
           master(n),
-          reachable ? masterFacts(probed(this.#parts(n))) : { unreachable: "no route to host" },
+          reachable ? parseMasterFacts(probeOutput(this.#parts(n))) : { unreachable: "no route to host" },
         ]),
       ),
     };
@@ -166,30 +166,30 @@ export class PlayedEtcd {
       new RemoteError({ host: name, what, outcome, seen });
     if (this.dead) throw new Error("pulumi is gone");
     if (!this.#host(n).reachable) throw lost("not-done", "no route to host");
-    if (what === "asking etcd") return answer(probed(this.#parts(n)));
+    if (what === "asking etcd") return answer(probeOutput(this.#parts(n)));
     if (what === "asking who leads etcd") return answer(this.#runs(n) ? this.#status(n) : "");
     if (what === "asking for port 2379") return answer(this.#runs(n) ? "LISTEN 0 4096 0.0.0.0:2379\n" : "");
     this.told.push(`${name}: ${what}`);
     const instead = this.before(what);
     if (instead instanceof Error) throw instead;
     if (instead !== undefined) return instead;
-    const done = this.#does(n, script, what);
+    const done = this.#execute(n, script, what);
     const then = this.after(what);
     if (then !== undefined) throw then;
     return done;
   }
-  #does(n: number, script: string, what: string): EtcdctlAnswer {
+  #execute(n: number, script: string, what: string): EtcdctlAnswer {
     const [, command, id = ""] = /e3 (member remove|move-leader) ([0-9a-f]+)$/.exec(script) ?? [];
     const at = this.hosts.findIndex((_, index) => memberIdOf(index) === id);
     if (command === "member remove") {
-      if (!this.members.includes(at)) return wrong("etcdserver: member not found");
+      if (!this.members.includes(at)) return errorAnswer("etcdserver: member not found");
       this.removed.push(id);
       this.remove(at);
       return answer(`Member ${id} removed from cluster cdf818194e3a8c32\n`);
     }
     if (command === "move-leader") {
-      if (this.version.startsWith("3.2")) return unknown("move-leader");
-      if (this.leader !== n) return wrong("etcdserver: not leader");
+      if (this.version.startsWith("3.2")) return unknownCommand("move-leader");
+      if (this.leader !== n) return errorAnswer("etcdserver: not leader");
       this.leader = at;
       return answer(`Leadership transferred from ${memberIdOf(n)} to ${id}\n`);
     }

@@ -6,7 +6,7 @@ import type { MemberSurvey, SurveyedMember } from "../../../providers/cluster/et
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { EndpointHash } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
-import { inTexts, preflightTexts as judge, provedRefusals } from "../../support/preflight.ts";
+import { withRefusalMessages, preflightTexts as judge, checkedRefusals } from "../../support/preflight.ts";
 import {
   changeWithout,
   master,
@@ -20,11 +20,11 @@ import {
   withMaster,
 } from "../../support/world.ts";
 
-const both = ["below-three-masters", "even-members"];
+const bothRisks = ["below-three-masters", "even-members"];
 const { world, change } = removalPlanOf(4, [3]);
-const ailing = (n: number) => withEtcd(world, { healthy: false, detail: "refused" }, master(n));
+const withUnhealthyMember = (n: number) => withEtcd(world, { healthy: false, detail: "refused" }, master(n));
 
-interface Said {
+interface MemberResponse {
   readonly revision?: string;
   readonly version?: string;
   /** The value `none` means that the member's etcd cannot hash its data. */
@@ -35,7 +35,7 @@ interface Said {
 /** Returns the survey result of the n-th member. */
 function surveyedMember(
   n: number,
-  { revision = "900", version = "3.2.32", hash = "77", compacted = "3", dead = "", ...more }: Said,
+  { revision = "900", version = "3.2.32", hash = "77", compacted = "3", dead = "", ...more }: MemberResponse,
 ): SurveyedMember {
   const url = `https://${masterAddress(n)}:2379`;
   if (dead !== "") return { id: memberIdOf(n), url, status: undefined, hash: undefined, seen: dead };
@@ -57,7 +57,7 @@ const withSurvey = (over: Record<number, SurveyedMember> = {}, state: World = wo
   const survey: MemberSurvey = { through: master(0), looks: 3, revision: "900", members };
   return { ...state, survey };
 };
-const withCertificateEnd = (seconds: number, file: string, n: number, state: World = world): World =>
+const withCertificateExpiry = (seconds: number, file: string, n: number, state: World = world): World =>
   withMaster(state, master(n), ({ certificates }) => ({
     certificates: certificates.map((certificate) =>
       certificate.path === `/etc/etcd/${file}.crt` ? { ...certificate, ends: probedAt + seconds } : certificate,
@@ -66,7 +66,7 @@ const withCertificateEnd = (seconds: number, file: string, n: number, state: Wor
 const day = 86_400;
 
 /** Asserts that each message matches its pattern, and that there are no other messages. */
-function assertSentences(found: readonly string[] = [], sentences: readonly RegExp[]): void {
+function assertMessages(found: readonly string[] = [], sentences: readonly RegExp[]): void {
   assert.equal(found.length, sentences.length, `\n${found.join("\n")}`);
   for (const [n, sentence] of sentences.entries()) assert.match(found[n] ?? "", sentence);
 }
@@ -141,7 +141,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
   ],
   [
     "a certificate that has ended",
-    withCertificateEnd(-1, "peer", 1),
+    withCertificateExpiry(-1, "peer", 1),
     [
       new RegExp(
         `^master-1\\.example\\.com: /etc/etcd/peer\\.crt expired on 2023-11-15T23:13Z by the clock of that host: ${renew}`,
@@ -152,7 +152,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
   ],
   [
     "certificates that end within a week",
-    withCertificateEnd(7 * day - 1, "ca", 0, withCertificateEnd(3600, "server", 2)),
+    withCertificateExpiry(7 * day - 1, "ca", 0, withCertificateExpiry(3600, "server", 2)),
     [
       new RegExp(
         `^master-0\\.example\\.com: /etc/etcd/ca\\.crt expires on 2023-11-22T23:13Z, in 6 days, by .*: ${renew}`,
@@ -175,7 +175,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
   ],
   [
     "certificates that end within a month",
-    withCertificateEnd(7 * day, "peer", 1, withCertificateEnd(30 * day - 1, "ca", 2)),
+    withCertificateExpiry(7 * day, "peer", 1, withCertificateExpiry(30 * day - 1, "ca", 2)),
     [],
     [],
     [
@@ -183,9 +183,9 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
       /^master-2\.example\.com: \/etc\/etcd\/ca\.crt expires on .*, in 29 days, by the clock of that host$/,
     ],
   ],
-  ["a month and more", withCertificateEnd(30 * day, "peer", 1), [], [], []],
-  ["certificates of a host that leaves", withCertificateEnd(-day, "peer", 3), [], [], []],
-  ["of a host that is gone", unreachable(withCertificateEnd(-day, "peer", 3), master(3)), [], [], []],
+  ["a month and more", withCertificateExpiry(30 * day, "peer", 1), [], [], []],
+  ["certificates of a host that leaves", withCertificateExpiry(-day, "peer", 3), [], [], []],
+  ["of a host that is gone", unreachable(withCertificateExpiry(-day, "peer", 3), master(3)), [], [], []],
   [
     "a host without openssl",
     withMaster(world, master(1), { openssl: false, certificates: [] }),
@@ -206,7 +206,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
   ],
   [
     "a host whose clock is not known",
-    withMaster(withCertificateEnd(-day, "peer", 1), master(1), ({ identity }) => ({
+    withMaster(withCertificateExpiry(-day, "peer", 1), master(1), ({ identity }) => ({
       identity: { ...identity, time: 0 },
     })),
     [],
@@ -217,23 +217,23 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
 describe("etcd's health", () => {
   for (const [what, state, refusals, passing, notes] of cases)
     it(what, () => {
-      const found = inTexts(etcdHealth(state, change, undefined));
-      assertSentences(found.refusals, refusals);
-      assertSentences(found.passing, passing);
-      assertSentences(found.notes, notes);
+      const found = withRefusalMessages(etcdHealth(state, change, undefined));
+      assertMessages(found.refusals, refusals);
+      assertMessages(found.passing, passing);
+      assertMessages(found.notes, notes);
       // Each of these is also a reason not to remove a member now, and Preflight reports each once.
-      assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), [...refusals, ...passing]);
-      const judged = judge(state, change, mastersOf(4));
+      assertMessages(refusalTexts(checkedRefusals(etcdRefusals(state, change))), [...refusals, ...passing]);
+      const result = judge(state, change, mastersOf(4));
       for (const message of [...(found.refusals ?? []), ...(found.passing ?? []), ...(found.notes ?? [])])
         assert.equal(
-          [...judged.refusals, ...judged.passing, ...judged.notes].filter((each) => each === message).length,
+          [...result.refusals, ...result.passing, ...result.notes].filter((each) => each === message).length,
           1,
         );
     });
 
   const sick = withSurvey(
     { 1: surveyedMember(1, { hash: "78" }), 2: surveyedMember(2, { dead: "refused" }) },
-    withCertificateEnd(-day, "peer", 1),
+    withCertificateExpiry(-day, "peer", 1),
   );
   const idle: [what: string, state: World, of: Change][] = [
     ["nobody leaves", sick, changeWithout(4, [])],
@@ -245,16 +245,20 @@ describe("etcd's health", () => {
   ];
   for (const [what, state, of] of idle)
     it(`refuses nothing, but reports the certificate, if ${what}`, () => {
-      const found = inTexts(etcdHealth(state, of, undefined));
+      const found = withRefusalMessages(etcdHealth(state, of, undefined));
       assert.deepEqual([found.refusals ?? [], found.passing ?? []], [[], []]);
-      assertSentences(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
+      assertMessages(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
       assert.deepEqual(etcdRefusals(state, of), []);
     });
 });
 
 describe("every reason not to remove a member now", () => {
   const reasons: [what: string, state: World, sentences: RegExp[]][] = [
-    ["a survivor that is sick", ailing(1), [/survivor master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/]],
+    [
+      "a survivor that is sick",
+      withUnhealthyMember(1),
+      [/survivor master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/],
+    ],
     [
       "nobody who can be asked",
       withEtcd(world, { healthy: false }),
@@ -294,15 +298,15 @@ describe("every reason not to remove a member now", () => {
     ],
   ];
   for (const [what, state, sentences] of reasons)
-    it(what, () => assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), sentences));
+    it(what, () => assertMessages(refusalTexts(checkedRefusals(etcdRefusals(state, change))), sentences));
   it("refuses a plan whose order is no longer safe", () => {
-    const { world: five, change: two } = removalPlanOf(6, [4, 5], both);
+    const { world: five, change: two } = removalPlanOf(6, [4, 5], bothRisks);
     const state = withEtcd(five, { healthy: false }, master(5));
-    const three = changeWithout(6, [3, 4, 5], both);
+    const three = changeWithout(6, [3, 4, 5], bothRisks);
     assert.deepEqual(etcdRefusals(state, two, [master(4), master(5)]), []);
     assert.deepEqual(etcdRefusals(state, three, [master(5)]), []);
     const weak = withEtcd(removalPlanOf(5, [3, 4]).world, { healthy: false }, master(4));
-    assertSentences(refusalTexts(provedRefusals(etcdRefusals(weak, changeWithout(5, [3, 4]), [master(3)]))), [
+    assertMessages(refusalTexts(checkedRefusals(etcdRefusals(weak, changeWithout(5, [3, 4]), [master(3)]))), [
       /^refusing to remove master-3\.example\.com from etcd before master-4\.example\.com: 3 of 4 members healthy would tolerate no failure/,
     ]);
   });

@@ -9,7 +9,7 @@ import { identityOf } from "../../../providers/engine/model/identity.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { deferred } from "../../../providers/remote/ssh/deferred.ts";
-import { balancerParts, haproxyText, master, probed, removalPlanOf } from "../../support/world.ts";
+import { balancerParts, haproxyText, master, probeOutput, removalPlanOf } from "../../support/world.ts";
 
 /** The first load balancer needs a reload, and the second accepts commands on its runtime socket. */
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
@@ -17,7 +17,7 @@ const { change } = removalPlanOf(4, [3]);
 const configPath = "/etc/haproxy/haproxy.cfg";
 const sessionsOfMaster = "draining 192.168.55.8:8443";
 
-class PlayedHaproxies {
+class FakeHaproxies {
   readonly files = new Map([lb0, lb1].map((name) => [name, haproxyText(4, name === lb1)]));
   readonly told: { name: string; what: string; script: string }[] = [];
   /** A hook that runs before each command is answered, and returns its exit status. */
@@ -33,7 +33,7 @@ class PlayedHaproxies {
       const text = this.files.get(name) ?? "";
       const answer = { code: 0, stdout: "", stderr: "", took: 1 };
       if (what.startsWith("looking at"))
-        return { ...answer, stdout: probed({ ...balancerParts(name, 4), "config:1": text }) };
+        return { ...answer, stdout: probeOutput({ ...balancerParts(name, 4), "config:1": text }) };
       if (what.startsWith("looking for")) return { ...answer, stdout: configPath };
       const hash = createHash("sha256").update(text).digest("hex");
       if (what.startsWith("reading")) return { ...answer, bytes: Buffer.from(`${configPath}\0${hash}\0${text}`) };
@@ -57,7 +57,7 @@ class PlayedHaproxies {
 }
 
 it("drains both load balancers, verifies the other servers and runs the extra work concurrently", async () => {
-  const haproxies = new PlayedHaproxies();
+  const haproxies = new FakeHaproxies();
   const together = new Set([
     "meanwhile",
     `${lb0} ${sessionsOfMaster}`,
@@ -83,7 +83,7 @@ it("drains both load balancers, verifies the other servers and runs the extra wo
 });
 
 it("puts the master back into both load balancers if the extra work fails", async () => {
-  const haproxies = new PlayedHaproxies();
+  const haproxies = new FakeHaproxies();
   await assert.rejects(
     haproxies.takeOut(() => Promise.reject(new Error("nobody leads"))),
     { message: "nobody leads" },
@@ -92,7 +92,7 @@ it("puts the master back into both load balancers if the extra work fails", asyn
 });
 
 it("puts the master back if the other servers are not UP after the reload", async () => {
-  const haproxies = new PlayedHaproxies();
+  const haproxies = new FakeHaproxies();
   haproxies.answers = (name, what) => Promise.resolve(name === lb0 && what === "proving haproxy" ? 89 : 0);
   await assert.rejects(haproxies.takeOut(), /lb-0\.example\.com: the edit was taken back, and the old configuration/);
   haproxies.assertPutBack();

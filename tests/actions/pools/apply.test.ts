@@ -15,13 +15,13 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { RemoteError, unknownOutcomes } from "../../../providers/remote/host/errors.ts";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
-import { balancerParts, master, probed, removalPlanOf, withBalancer } from "../../support/world.ts";
+import { balancerParts, master, probeOutput, removalPlanOf, withBalancer } from "../../support/world.ts";
 
 const lb1 = "lb-1.example.com";
 const { world, change } = removalPlanOf(4, [3]);
 
 /** Responds to every probe with the statistics in `stats`, and to every other command with success. */
-class WritingBalancer {
+class RecordingBalancer {
   readonly done: string[] = [];
   stats = balancerParts(lb1, 4)["stats"];
   readonly name = lb1;
@@ -32,7 +32,7 @@ class WritingBalancer {
   run(_script: string, { what }: { what: string }) {
     this.done.push(what);
     const stdout = what.startsWith("looking")
-      ? probed({ ...balancerParts(lb1, 4), ...(this.stats && { stats: this.stats }) })
+      ? probeOutput({ ...balancerParts(lb1, 4), ...(this.stats && { stats: this.stats }) })
       : "";
     return Promise.resolve({ code: 0, stdout, stderr: "", took: 1 });
   }
@@ -90,7 +90,7 @@ const planned = (state: World): Step<"balance"> => {
 };
 
 /** Runs work that waits, using mock timers. */
-async function endOfWork(work: () => Promise<unknown>): Promise<unknown> {
+async function runWithMockTimers(work: () => Promise<unknown>): Promise<unknown> {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
   let ended = false;
   const done = work().then(
@@ -110,10 +110,10 @@ afterEach(() => mock.timers.reset());
 
 describe("a pool is never left without a server", () => {
   it("does not drain or remove the last server that is UP, even if the others were UP at planning time", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.stats = csv(host.stats, "master3");
     const step = planned(world);
-    const error = await endOfWork(() => editPools(host.context, step));
+    const error = await runWithMockTimers(() => editPools(host.context, step));
     assert.match(
       String(error),
       /another server of each pool is UP: not so after 3\d s; last seen: master3 is the only one of backend/,
@@ -121,32 +121,34 @@ describe("a pool is never left without a server", () => {
     assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
   });
   it("does not wait for servers that were DOWN at planning time and are UP now", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.drains = true;
     mock.timers.enable({ apis: ["setTimeout"] });
     await editPools(host.context, planned(mastersDown(world, "master3")));
     assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
   it("does not wait for another server in a pool that may be emptied", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.stats = csv(host.stats, "master3");
     const step = planned(world);
-    await endOfWork(() => editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }));
+    await runWithMockTimers(() =>
+      editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }),
+    );
     assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
   it("does not wait for another server if the leaving one is DOWN anyway", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.stats = csv(host.stats);
     const step = planned(mastersDown(world));
-    const error = await endOfWork(() => editPools(host.context, step));
+    const error = await runWithMockTimers(() => editPools(host.context, step));
     assert.match(String(error), /nothing was to be drained/);
     // The servers that the failed drain may have affected are put back.
     assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443", "putting drained servers back"]);
   });
   it("does not take a master out for a restart while it is the last one that is UP", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.stats = csv(host.stats, "master0");
-    const error = await endOfWork(() => takeOutOfPools(host.context, [lb1], identityOf(master(0), change)));
+    const error = await runWithMockTimers(() => takeOutOfPools(host.context, [lb1], identityOf(master(0), change)));
     assert.match(String(error), /last seen: master0 is the only one of backend/);
     assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
   });
@@ -154,9 +156,11 @@ describe("a pool is never left without a server", () => {
 
 describe("taking a master out for a restart", () => {
   it("reports every load balancer whose response was lost, so that its state can be read back", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.lost = 2;
-    const error = await endOfWork(() => takeOutOfPools(host.context, [lb1, lb1], identityOf(master(0), change)));
+    const error = await runWithMockTimers(() =>
+      takeOutOfPools(host.context, [lb1, lb1], identityOf(master(0), change)),
+    );
     assert.deepEqual(
       unknownOutcomes(error).map((error) => error.host),
       ["lb-2", "lb-1"],
@@ -167,14 +171,14 @@ describe("taking a master out for a restart", () => {
 
 describe("if pulumi dies while a server is being drained", () => {
   it("nothing is written afterwards", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.drains = true;
     host.meanwhile = () => (host.dead = true);
     await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
     assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
   it("the file is edited as usual if pulumi is still running", async () => {
-    const host = new WritingBalancer();
+    const host = new RecordingBalancer();
     host.drains = true;
     await editPools(host.context, planned(world));
     assert.deepEqual(

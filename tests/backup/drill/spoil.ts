@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 
 /** Updates the manifest to match the modified file, as if the backup had been created that way. */
-export function resealBackup(archive: string): void {
+export function updateManifest(archive: string): void {
   const bytes = readFileSync(archive);
   const manifest = JSON.parse(readFileSync(`${archive}.json`, "utf8")) as object;
   writeFileSync(`${archive}.json`, JSON.stringify({ ...manifest, sha256: sha256Hex(bytes), bytes: bytes.length }));
@@ -20,14 +20,14 @@ export function repackBackup(archive: string, script: string): void {
       cwd: folder,
       stdio: "pipe",
     });
-    resealBackup(archive);
+    updateManifest(archive);
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
 /** Returns shell code that creates a CA as `<stem>.crt` and `<stem>.key`. */
-export const newAuthority = (stem: string, name: string): string =>
+export const newCaShell = (stem: string, name: string): string =>
   `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${stem}.key -out ${stem}.crt -subj /CN=${name} -days 900`;
 
 export function flipByteIn(path: string, at: number): void {

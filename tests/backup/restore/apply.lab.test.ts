@@ -24,7 +24,7 @@ import { pipeline } from "node:stream/promises";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { createGzip } from "node:zlib";
 import tar from "tar-stream";
-import { lookAtFiles, putBackFiles, readBackup } from "../../../providers/backup/restore/apply.ts";
+import { probeFiles, restoreFiles, readBackup } from "../../../providers/backup/restore/apply.ts";
 import { chooseEntries, compareFiles, restoreFileNames } from "../../../providers/backup/restore/compare.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
@@ -121,13 +121,13 @@ const walkWithoutKept = (at: string) =>
 async function prepared(archive: string, files: readonly string[] = [], skipLinks = false) {
   const backup = await readBackup(archive, {});
   const { chosen } = chooseEntries(backup.entries, { files, skipLinks });
-  const { seen } = await lookAtFiles(host, chosen, root);
+  const { seen } = await probeFiles(host, chosen, root);
   return { backup, opening: {}, differences: compareFiles(chosen, seen), folder, run, root };
 }
 const restored = async (archive: string, files?: readonly string[], by = host) =>
-  putBackFiles(by, await prepared(archive, files));
+  restoreFiles(by, await prepared(archive, files));
 /** Wraps the host so that its scripts are modified in transit. */
-const meddled = (change: (script: string) => string): RemoteHost => ({
+const tamperedHost = (change: (script: string) => string): RemoteHost => ({
   name,
   address: host.address,
   run: (s, r) => host.run(change(s), r),
@@ -135,12 +135,12 @@ const meddled = (change: (script: string) => string): RemoteHost => ({
   stream: (s, r) => host.stream(s, r),
   hold: (s, r) => host.hold(s, r),
 });
-const saysError = (kind: new (...words: never[]) => Error, pattern: RegExp) => (error: unknown) => {
+const matchesError = (kind: new (...words: never[]) => Error, pattern: RegExp) => (error: unknown) => {
   assert.ok(error instanceof kind, String(error));
   assert.match(error.message, pattern);
   return true;
 };
-const scratchLeft = () => (existsSync(folder) ? readdirSync(folder).filter((name) => name !== ".restore.lock") : []);
+const leftoverFiles = () => (existsSync(folder) ? readdirSync(folder).filter((name) => name !== ".restore.lock") : []);
 
 describe("a good archive", () => {
   test("restores everything, including unusual names, modes, owners, attributes and sparse files", async () => {
@@ -159,7 +159,7 @@ describe("a good archive", () => {
       "kept",
     );
     assert.ok(statSync(join(root, "etc/origin/sticky/sparse")).blocks * 512 < 1_000_000, "holes stay holes");
-    assert.deepEqual(scratchLeft(), []);
+    assert.deepEqual(leftoverFiles(), []);
     assert.equal(statSync(folder).mode & 0o777, 0o700);
   });
 
@@ -210,7 +210,7 @@ describe("a good archive", () => {
     execFileSync("sh", ["-c", `cd "$1/etc/origin" && ln -s ../../shadow soft && ln größe hard`, "links", source]);
     const archive = await packed(source);
     const order = await prepared(archive, [], true);
-    await putBackFiles(host, order);
+    await restoreFiles(host, order);
     assert.ok(existsSync(join(root, "etc/origin/master-config.yaml")));
     assert.ok(
       !existsSync(join(root, "etc/origin/soft")) &&
@@ -259,7 +259,7 @@ describe("an archive is refused entirely", () => {
   for (const [what, headers, pattern] of bad)
     test(what, async () => {
       const archive = await crafted(...headers);
-      await assert.rejects(readBackup(archive, {}), saysError(Refusal, pattern));
+      await assert.rejects(readBackup(archive, {}), matchesError(Refusal, pattern));
     });
 
   test("if the chosen files include symbolic or hard links", async () => {
@@ -270,7 +270,7 @@ describe("an archive is refused entirely", () => {
     const { entries } = await readBackup(archive, {});
     assert.throws(
       () => chooseEntries(entries, { files: [], skipLinks: false }),
-      saysError(Refusal, /hard link to etc\/shadow/),
+      matchesError(Refusal, /hard link to etc\/shadow/),
     );
   });
 
@@ -283,15 +283,18 @@ describe("an archive is refused entirely", () => {
     writeFileSync(manifestPath(archive), lying);
     await assert.rejects(
       readBackup(archive, {}),
-      saysError(Refusal, /master-config\.yaml: not as the manifest lists it/),
+      matchesError(Refusal, /master-config\.yaml: not as the manifest lists it/),
     );
     rmSync(manifestPath(archive));
-    await assert.rejects(readBackup(archive, {}), saysError(Refusal, /no manifest.*--sha256/));
+    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /no manifest.*--sha256/));
     assert.ok((await readBackup(archive, { sha256 })).entries.length > 10);
-    await assert.rejects(readBackup(archive, { sha256: "0".repeat(64) }), saysError(Refusal, /not what was backed up/));
+    await assert.rejects(
+      readBackup(archive, { sha256: "0".repeat(64) }),
+      matchesError(Refusal, /not what was backed up/),
+    );
     writeFileSync(manifestPath(archive), manifest);
     truncateSync(archive, statSync(archive).size - 10);
-    await assert.rejects(readBackup(archive, {}), saysError(Refusal, /not what was backed up/));
+    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /not what was backed up/));
   });
 
   test("if a file's content does not match its hash in the manifest", async () => {
@@ -300,7 +303,7 @@ describe("an archive is refused entirely", () => {
     const wrong = createHash("sha256").update("other").digest("hex");
     const right = createHash("sha256").update("config\n").digest("hex");
     writeFileSync(manifestPath(archive), manifest.replace(right, wrong));
-    await assert.rejects(readBackup(archive, {}), saysError(Refusal, /listed in the manifest, and not so/));
+    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /listed in the manifest, and not so/));
   });
 });
 
@@ -310,14 +313,14 @@ describe("unexpected conditions on the host", () => {
     const elsewhere = join(top, `elsewhere ${run}`);
     mkdirSync(elsewhere);
     symlinkSync(elsewhere, join(root, "etc/origin/sticky"));
-    await assert.rejects(prepared(archive), saysError(Refusal, /sticky: on the host it is a link/));
+    await assert.rejects(prepared(archive), matchesError(Refusal, /sticky: on the host it is a link/));
     await assert.rejects(
       prepared(archive, ["/etc/origin/sticky/s"]),
-      saysError(Refusal, /s: on the host its folder is reached through a link/),
+      matchesError(Refusal, /s: on the host its folder is reached through a link/),
     );
     rmSync(join(root, "etc/origin/sticky"));
     symlinkSync("/etc/passwd", join(root, "etc/origin/empty"));
-    await assert.rejects(prepared(archive), saysError(Refusal, /empty: on the host it is a link/));
+    await assert.rejects(prepared(archive), matchesError(Refusal, /empty: on the host it is a link/));
     assert.deepEqual(readdirSync(elsewhere), []);
   });
 
@@ -329,12 +332,12 @@ describe("unexpected conditions on the host", () => {
     symlinkSync(elsewhere, join(root, "etc/origin/sticky"));
     const was = walk(root);
     await assert.rejects(
-      putBackFiles(host, order),
-      saysError(RemoteError, /sticky is (not what it was|reached through a link)[^]*nothing was changed/),
+      restoreFiles(host, order),
+      matchesError(RemoteError, /sticky is (not what it was|reached through a link)[^]*nothing was changed/),
     );
     assert.equal(walk(root), was);
     assert.deepEqual(readdirSync(elsewhere), []);
-    assert.deepEqual(scratchLeft(), []);
+    assert.deepEqual(leftoverFiles(), []);
   });
 
   test("refuses a file that changed after the comparison", async () => {
@@ -343,7 +346,7 @@ describe("unexpected conditions on the host", () => {
     const order = await prepared(archive);
     appendFileSync(join(root, "etc/origin/größe"), "er");
     const was = walk(root);
-    await assert.rejects(putBackFiles(host, order), saysError(RemoteError, /is not what it was when it was listed/));
+    await assert.rejects(restoreFiles(host, order), matchesError(RemoteError, /is not what it was when it was listed/));
     assert.equal(walk(root), was);
   });
 
@@ -354,11 +357,11 @@ describe("unexpected conditions on the host", () => {
     execFileSync("tar", ["-czf", archive, "-C", other, "etc/origin"]);
     const was = walk(root);
     await assert.rejects(
-      putBackFiles(host, order),
-      saysError(RemoteError, /did not arrive as the manifest lists it|cannot be unpacked/),
+      restoreFiles(host, order),
+      matchesError(RemoteError, /did not arrive as the manifest lists it|cannot be unpacked/),
     );
     assert.equal(walk(root), was);
-    assert.deepEqual(scratchLeft(), []);
+    assert.deepEqual(leftoverFiles(), []);
   });
   /** Creates a tree with the same names but different contents. */
   function tree2(): string {
@@ -370,14 +373,14 @@ describe("unexpected conditions on the host", () => {
 
   test("refuses a link that tar extracted in place of a file", async () => {
     const archive = await packed(tree());
-    const evil = meddled((script) =>
+    const evil = tamperedHost((script) =>
       script.replace(
         /^\[ -z "\$\(find "\$work\/tree"/m,
         'rm "$work/tree/etc/origin/empty"; ln -s /etc/shadow "$work/tree/etc/origin/empty"\n$&',
       ),
     );
     const was = walk(root);
-    await assert.rejects(restored(archive, [], evil), saysError(RemoteError, /something that is no file came out/));
+    await assert.rejects(restored(archive, [], evil), matchesError(RemoteError, /something that is no file came out/));
     assert.equal(walk(root), was);
   });
 
@@ -386,7 +389,7 @@ describe("unexpected conditions on the host", () => {
     writeFileSync(join(root, "etc/origin/größe"), "old");
     const was = walk(root);
     // Staging fails for the last file in the list.
-    const full = meddled((script) =>
+    const full = tamperedHost((script) =>
       script
         .replaceAll(
           'cp -dT --preserve=all -- "$new" "$temp" ||',
@@ -396,10 +399,10 @@ describe("unexpected conditions on the host", () => {
     );
     await assert.rejects(
       restored(archive, [], full),
-      saysError(RemoteError, /cannot be written[^]*nothing was changed/),
+      matchesError(RemoteError, /cannot be written[^]*nothing was changed/),
     );
     assert.equal(walk(root), was);
-    assert.deepEqual(scratchLeft(), []);
+    assert.deepEqual(leftoverFiles(), []);
   });
 });
 
@@ -417,14 +420,14 @@ describe("an interrupted restore", () => {
       const archive = await packed(source);
       mkdirSync(join(root, "etc/origin/a b"));
       writeFileSync(join(root, "etc/origin/a b/-rf"), "old");
-      const killed = meddled((script) =>
+      const killed = tamperedHost((script) =>
         script.includes("renaming=yes") ? script.replace(where, (line) => `kill -9 $$\n${line}`) : script,
       );
       await assert.rejects(restored(archive, [], killed), RemoteError);
       run = run.replace("101500", "101600");
       await restored(archive);
       assert.equal(walkWithoutKept(join(root, "etc/origin")), walkWithoutKept(join(source, "etc/origin")));
-      assert.deepEqual(scratchLeft(), []);
+      assert.deepEqual(leftoverFiles(), []);
       const kept = readdirSync(join(root, "etc/origin/a b")).filter((name) => name.startsWith("-rf.before-restore-"));
       assert.ok(kept.some((name) => readFileSync(join(root, "etc/origin/a b", name), "utf8") === "old"));
       assert.deepEqual(execFileSync("find", [root, "-name", ".*.restore-*"], { encoding: "utf8" }), "");
@@ -433,7 +436,7 @@ describe("an interrupted restore", () => {
   test("between two renames: the renamed file is kept, and the next run restores the others", async () => {
     const source = tree();
     const archive = await packed(source);
-    const once = meddled((script) =>
+    const once = tamperedHost((script) =>
       script.replaceAll(
         'mv -fT -- "$temp" "$at"',
         () =>
@@ -448,7 +451,7 @@ describe("an interrupted restore", () => {
     await restored(archive);
     rmSync(join(root, "killed"));
     assert.equal(walkWithoutKept(join(root, "etc/origin")), walkWithoutKept(join(source, "etc/origin")));
-    assert.deepEqual(scratchLeft(), []);
+    assert.deepEqual(leftoverFiles(), []);
     assert.deepEqual(execFileSync("find", [root, "-name", ".*.restore-*"], { encoding: "utf8" }), "");
   });
 
@@ -460,15 +463,17 @@ describe("an interrupted restore", () => {
     const was = walk(root);
     const order = await prepared(archive);
     const cut = join(top, "cut");
-    const slow = meddled((script) => script.replace(/^head -c/m, `until [ -e '${cut}' ]; do sleep 0.05; done; $&`));
-    const going = assert.rejects(putBackFiles(slow, order), RemoteError);
-    await waitUntil(() => scratchLeft().length === 1);
+    const slow = tamperedHost((script) =>
+      script.replace(/^head -c/m, `until [ -e '${cut}' ]; do sleep 0.05; done; $&`),
+    );
+    const going = assert.rejects(restoreFiles(slow, order), RemoteError);
+    await waitUntil(() => leftoverFiles().length === 1);
     sshd.cutConnections();
     await going;
     writeFileSync(cut, "");
-    await waitUntil(() => scratchLeft().length === 0);
+    await waitUntil(() => leftoverFiles().length === 0);
     assert.equal(walk(root), was);
-    assert.deepEqual(scratchLeft(), []);
+    assert.deepEqual(leftoverFiles(), []);
   });
 });
 
@@ -478,7 +483,7 @@ test("the comparison returns the host's machine id, and changes nothing", async 
   const backup = await readBackup(archive, {});
   assert.equal(backup.machineId, machineId);
   const { chosen } = chooseEntries(backup.entries, { files: [], skipLinks: false });
-  assert.equal((await lookAtFiles(host, chosen, root)).machineId, machineId);
+  assert.equal((await probeFiles(host, chosen, root)).machineId, machineId);
   assert.equal(walk(root), was);
   assert.ok(!existsSync(folder));
   assert.equal(restoreFileNames(chosen[0]?.path ?? "", run).folder, dirname(chosen[0]?.path ?? ""));

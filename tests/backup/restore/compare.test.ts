@@ -4,11 +4,11 @@ import {
   type FileOnHost,
   chooseEntries,
   compareFiles,
-  differenceLine,
+  formatFileDiff,
   restoreFileNames,
 } from "../../../providers/backup/restore/compare.ts";
-import { parseLook, putBackList } from "../../../providers/backup/restore/script.ts";
-import { archiveObjections } from "../../../providers/backup/restore/validate.ts";
+import { parseFileStats, restoreList } from "../../../providers/backup/restore/script.ts";
+import { findArchiveProblems } from "../../../providers/backup/restore/validate.ts";
 import { restartAdvice } from "../../../providers/cluster/archive/master-files.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
@@ -31,9 +31,9 @@ const link = (path: string, target: string, type: "symlink" | "link" = "symlink"
 });
 const backupPaths = ["/etc/origin", "/etc/dnsmasq.conf"];
 const good = [file("packages.txt"), folder("etc/origin"), file("etc/origin/a b\n"), file("etc/dnsmasq.conf")];
-const judged = (entries: readonly ArchiveEntry[], listed = entries) =>
-  archiveObjections({ entries, paths: backupPaths, listed });
-const saysRefusal = (pattern: RegExp) => (error: unknown) => {
+const problemsOf = (entries: readonly ArchiveEntry[], listed = entries) =>
+  findArchiveProblems({ entries, paths: backupPaths, listed });
+const matchesRefusal = (pattern: RegExp) => (error: unknown) => {
   assert.ok(error instanceof Refusal, String(error));
   assert.match(error.message, pattern);
   return true;
@@ -41,12 +41,12 @@ const saysRefusal = (pattern: RegExp) => (error: unknown) => {
 
 describe("validating an archive", () => {
   test("accepts a good archive with links and with duplicates from nested paths", () => {
-    assert.deepEqual(judged([...good, link("etc/origin/l", "/etc/shadow"), folder("etc/origin")]), []);
+    assert.deepEqual(problemsOf([...good, link("etc/origin/l", "/etc/shadow"), folder("etc/origin")]), []);
   });
   test("treats a duplicate that tar wrote as a hard link to itself as the original file", () => {
     const echo: ArchiveEntry = { ...link("etc/origin/x", "etc/origin/x"), type: "link" };
     const entries = [...good, file("etc/origin/x"), echo];
-    assert.deepEqual(judged(entries), []);
+    assert.deepEqual(problemsOf(entries), []);
     const { chosen, leftOut } = chooseEntries(entries, { files: ["/etc/origin/x"], skipLinks: false });
     assert.deepEqual([chosen.filter(({ type }) => type === "file"), leftOut], [[file("etc/origin/x")], []]);
   });
@@ -74,26 +74,29 @@ describe("validating an archive", () => {
   for (const [name, entries, pattern] of table)
     test(name, () =>
       assert.ok(
-        judged(entries).some((line) => pattern.test(line)),
-        judged(entries).join("\n"),
+        problemsOf(entries).some((line) => pattern.test(line)),
+        problemsOf(entries).join("\n"),
       ),
     );
 
   test("reports entries that differ between the archive and the manifest, in both directions", () => {
     const other = { ...file("etc/dnsmasq.conf"), sha256: "b".repeat(64) };
-    const wrong = archiveObjections({ entries: [...good.slice(0, 3), other], paths: backupPaths, listed: good });
+    const wrong = findArchiveProblems({ entries: [...good.slice(0, 3), other], paths: backupPaths, listed: good });
     assert.deepEqual(wrong, [
       "etc/dnsmasq.conf: not as the manifest lists it",
       "etc/dnsmasq.conf: listed in the manifest, and not so in the archive",
     ]);
     for (const over of [{ mode: "0644" }, { uid: 1 }, { gid: 1 }, { size: 4 }])
       assert.equal(
-        archiveObjections({ entries: [file("etc/origin/x", over)], paths: backupPaths, listed: [file("etc/origin/x")] })
-          .length,
+        findArchiveProblems({
+          entries: [file("etc/origin/x", over)],
+          paths: backupPaths,
+          listed: [file("etc/origin/x")],
+        }).length,
         2,
       );
-    assert.equal(archiveObjections({ entries: good.slice(1), paths: backupPaths, listed: good }).length, 1);
-    assert.deepEqual(archiveObjections({ entries: good, paths: backupPaths, listed: undefined }), []);
+    assert.equal(findArchiveProblems({ entries: good.slice(1), paths: backupPaths, listed: good }).length, 1);
+    assert.deepEqual(findArchiveProblems({ entries: good, paths: backupPaths, listed: undefined }), []);
   });
 });
 
@@ -121,7 +124,7 @@ describe("choosing the entries to restore", () => {
   test("all links are refused, or skipped and reported on request", () => {
     assert.throws(
       () => names([], false),
-      saysRefusal(/origin\/h: a hard link to etc\/origin\/master\/a; --skip-links[^]*origin\/l: a link to master;/),
+      matchesRefusal(/origin\/h: a hard link to etc\/origin\/master\/a; --skip-links[^]*origin\/l: a link to master;/),
     );
     assert.deepEqual(chooseEntries(entries, { files: [], skipLinks: true }).leftOut, [
       "/etc/origin/h: a hard link to etc/origin/master/a",
@@ -132,22 +135,22 @@ describe("choosing the entries to restore", () => {
   test("paths that are not in the archive, or are not absolute, are refused", () => {
     assert.throws(
       () => names(["/etc/origin/master", "/etc/nothing"]),
-      saysRefusal(/\/etc\/nothing: the archive has nothing/),
+      matchesRefusal(/\/etc\/nothing: the archive has nothing/),
     );
     for (const name of ["etc/origin", "/etc/../etc/origin", "/etc//origin", "/etc/./origin", "/packages.txt/..", "/"])
-      assert.throws(() => names([name]), saysRefusal(/absolute names/), name);
+      assert.throws(() => names([name]), matchesRefusal(/absolute names/), name);
     assert.throws(
       () => chooseEntries([file("packages.txt")], { files: ["/etc"], skipLinks: true }),
-      saysRefusal(/nothing of that/),
+      matchesRefusal(/nothing of that/),
     );
   });
   test("a file without a hash or with too long a name is refused, and a name that is not UTF-8 is skipped", () => {
     const { sha256, ...unproved } = file("etc/origin/big");
     assert.equal(sha256, hash);
-    assert.throws(() => chooseEntries([unproved], { files: [], skipLinks: false }), saysRefusal(/no hash/));
+    assert.throws(() => chooseEntries([unproved], { files: [], skipLinks: false }), matchesRefusal(/no hash/));
     assert.throws(
       () => chooseEntries([file(`etc/${"ß".repeat(110)}`)], { files: [], skipLinks: false }),
-      saysRefusal(/too long/),
+      matchesRefusal(/too long/),
     );
     const odd = chooseEntries([file("etc/origin/\ufffdx")], { files: [], skipLinks: false });
     assert.deepEqual([odd.chosen.length, odd.leftOut.length], [0, 1]);
@@ -168,15 +171,15 @@ describe("comparing entries with the host", () => {
     [folder("d"), { is: "folder", ...there, mode: "755" }, "same     0755 0:0  /d/"],
   ];
   for (const [entry, seen, line] of table)
-    test(line, () => assert.deepEqual(compareFiles([entry], [seen]).map(differenceLine), [line]));
+    test(line, () => assert.deepEqual(compareFiles([entry], [seen]).map(formatFileDiff), [line]));
   test("a path that has a different file type on the host is refused", () => {
     assert.throws(
       () => compareFiles([file("f")], [{ is: "folder", ...there }]),
-      saysRefusal(/a file in the archive, a folder on the host/),
+      matchesRefusal(/a file in the archive, a folder on the host/),
     );
     assert.throws(
       () => compareFiles([file("f")], [{ is: "other", what: "it is a link" }]),
-      saysRefusal(/on the host it is a link/),
+      matchesRefusal(/on the host it is a link/),
     );
   });
 });
@@ -208,7 +211,10 @@ test("the services to restart are derived from the paths", () => {
 test("a host's output is parsed strictly", () => {
   const sum = "c".repeat(64);
   const machine = "0123456789abcdef0123456789abcdef";
-  const { machineId, seen } = parseLook(`machine ${machine}\n1 file 600 0 0 ${sum}\n0 folder 755 1 2\n2 absent\n`, 3);
+  const { machineId, seen } = parseFileStats(
+    `machine ${machine}\n1 file 600 0 0 ${sum}\n0 folder 755 1 2\n2 absent\n`,
+    3,
+  );
   assert.equal(machineId, machine);
   assert.deepEqual(seen, [
     { is: "folder", mode: "755", uid: 1, gid: 2 },
@@ -223,12 +229,12 @@ test("a host's output is parsed strictly", () => {
     "0 file 600 0 0 xyz",
     "1 absent",
   ])
-    assert.throws(() => parseLook(answer, 1), Refusal, answer);
+    assert.throws(() => parseFileStats(answer, 1), Refusal, answer);
 });
 
 test("every entry of the list has ten fields, regardless of its name", () => {
   const changes = compareFiles([folder("etc/x"), file("etc/x/a\nb ")], [{ is: "absent" }, { is: "absent" }]);
-  const list = putBackList({ root: "", folder: "/backup/h", run: "r", changes, compressed: true })
+  const list = restoreList({ root: "", folder: "/backup/h", run: "r", changes, compressed: true })
     .toString()
     .split("\0");
   assert.equal(list.length, 21);

@@ -19,7 +19,7 @@ import { after, before, beforeEach, describe, test } from "node:test";
 import { inspect } from "node:util";
 import { createGunzip } from "node:zlib";
 import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encryption";
-import { archivedAuthorities } from "../../../providers/backup/store/archived-ca.ts";
+import { findCaArchives } from "../../../providers/backup/store/archived-ca.ts";
 import { openArchive } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import type { ManifestEntry } from "../../../providers/cluster/archive/archived-ca.ts";
@@ -33,7 +33,7 @@ import { handOver } from "../../../providers/resources/certificate-authority/app
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import {
   ansibleConfiguration,
-  authorityIn,
+  createCaIn,
   etcdTree,
   fileDigest,
   treeDigest,
@@ -53,7 +53,7 @@ before(async () => {
   connections = new Connections(sshd.settings());
   root = join(sshd.folder, "root");
   const cluster = join(sshd.folder, "cluster");
-  authorityIn(cluster, "etcd-signer");
+  createCaIn(cluster, "etcd-signer");
   const etcd = join(root, "etc/etcd");
   etcdTree(etcd, cluster, "0A\n", ansibleConfiguration);
   // A manifest cannot store a name that is not valid UTF-8.
@@ -114,13 +114,13 @@ async function archived(
   writeFileSync(`${path}.json`, JSON.stringify(manifest));
   return path;
 }
-const found = async (): Promise<string[]> => (await archivedAuthorities(archives, name)).map(({ archive }) => archive);
+const found = async (): Promise<string[]> => (await findCaArchives(archives, name)).map(({ archive }) => archive);
 
 describe("which archive is offered", () => {
   test("offers the newest archive, with the CAs that it contains", async () => {
     await archived("20261120");
     const newest = await archived("20261121");
-    const [authority, ...more] = await archivedAuthorities(archives, name);
+    const [authority, ...more] = await findCaArchives(archives, name);
     assert.deepEqual([authority?.archive, more], [newest, []]);
     assert.deepEqual([authority?.takenAt, authority?.sha256], ["2026-11-21T10:00:00.000Z", sha256(plain)]);
     assert.deepEqual(
@@ -166,7 +166,7 @@ describe("which archive is offered", () => {
     await archived("20261122", { manifest: { host: "master-1.example.com" } });
     await archived("20261123", { manifest: { sha256: "x" } });
     assert.deepEqual(await found(), []);
-    assert.deepEqual(await archivedAuthorities(join(archives, "gone"), name), []);
+    assert.deepEqual(await findCaArchives(join(archives, "gone"), name), []);
   });
 });
 
@@ -186,7 +186,7 @@ describe("an encrypted archive", () => {
   });
   test("is used for a CA handover if its identity is given", async () => {
     await archived("20261120", { encrypted });
-    const [authority] = await archivedAuthorities(archives, name);
+    const [authority] = await findCaArchives(archives, name);
     assert.deepEqual(authority?.stored, { sha256: sha256(encrypted), bytes: encrypted.length });
     await handOver(context(file(`# public key: age1…\n${identity}\n`)), await step("etcd"), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
@@ -254,7 +254,7 @@ async function step(
   from?: { host: string; place: string },
 ): Promise<Step<"hand-over">> {
   const ending = authority === "etcd" ? "/etcd/ca/serial" : "/ca.serial.txt";
-  const [archive] = await archivedAuthorities(archives, name);
+  const [archive] = await findCaArchives(archives, name);
   const place = archive?.places.find(({ path }) => path.endsWith(ending));
   return {
     do: "hand-over",

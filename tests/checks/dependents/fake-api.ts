@@ -29,7 +29,7 @@ const kindsByVersion: Readonly<Record<string, readonly string[]>> = {
 
 const pluralOf = (kind: string): string => kind.toLowerCase().replace(/s?$/, "s");
 
-function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, object> {
+function buildResponses(objects: readonly ApiObject[], hasSdn: boolean): Map<string, object> {
   const hasLeases = objects.some(({ kind }) => kind === "Lease");
   const versions = Object.entries(kindsByVersion).filter(
     ([version]) => (hasSdn || !version.startsWith("network")) && (hasLeases || !version.startsWith("coordination")),
@@ -38,7 +38,7 @@ function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, 
     const version = { groupVersion, version: groupVersion.split("/")[1] };
     return { name: groupVersion.split("/")[0], versions: [version], preferredVersion: version };
   });
-  const answers = new Map<string, object>([
+  const responses = new Map<string, object>([
     ["/api", { kind: "APIVersions", versions: ["v1"] }],
     ["/apis", { kind: "APIGroupList", apiVersion: "v1", groups }],
   ]);
@@ -51,18 +51,18 @@ function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, 
       namespaced: !/^(?:Node|PersistentVolume|HostSubnet|NetNamespace|CertificateSigningRequest)$/.test(kind),
       verbs: ["get", "list"],
     }));
-    answers.set(path, { kind: "APIResourceList", groupVersion: apiVersion, resources });
+    responses.set(path, { kind: "APIResourceList", groupVersion: apiVersion, resources });
     for (const kind of kinds) {
       const items = objects.filter((object) => object.kind === kind).map((object) => ({ apiVersion, ...object }));
-      answers.set(`${path}/${pluralOf(kind)}`, { kind: `${kind}List`, apiVersion, metadata: {}, items });
-      for (const [namespace, some] of groupBy(items, ({ metadata }) => metadata.namespace)) {
+      responses.set(`${path}/${pluralOf(kind)}`, { kind: `${kind}List`, apiVersion, metadata: {}, items });
+      for (const [namespace, inNamespace] of groupBy(items, ({ metadata }) => metadata.namespace)) {
         const list = `${path}/namespaces/${namespace}/${pluralOf(kind)}`;
-        answers.set(list, { kind: `${kind}List`, apiVersion, metadata: {}, items: some });
-        for (const item of some) answers.set(`${list}/${item.metadata.name}`, item);
+        responses.set(list, { kind: `${kind}List`, apiVersion, metadata: {}, items: inNamespace });
+        for (const item of inNamespace) responses.set(`${list}/${item.metadata.name}`, item);
       }
     }
   }
-  return answers;
+  return responses;
 }
 
 /** Applies a field selector of the form `spec.nodeName=x` or `status.phase=x` to a list. */
@@ -86,10 +86,10 @@ export async function withFakeApi<T>(
   { hasSdn = true, failing }: FakeApiOptions,
   work: (url: string) => Promise<T>,
 ): Promise<T> {
-  const answers = answersOf(objects, hasSdn);
+  const responses = buildResponses(objects, hasSdn);
   const server = createServer((request, response) => {
     const [path = "", query = ""] = (request.url ?? "").split("?");
-    const answer = path === failing ? undefined : selected(answers.get(path), query);
+    const answer = path === failing ? undefined : selected(responses.get(path), query);
     const failure = path === failing ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
     response.writeHead(answer ? 200 : failure.code, { "content-type": "application/json" });
     response.end(JSON.stringify(answer ?? { kind: "Status", apiVersion: "v1", status: "Failure", ...failure }));

@@ -12,23 +12,27 @@ import { nodeLabels } from "../../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../../simulator/stack.ts";
 import { masterName, nodeName, oneLineOf, refusalOfUp } from "../../simulation/support.ts";
-import { PlayedHost } from "../../support/fake-host.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
 import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from "./fake-api.ts";
 
 /** Runs the probes on a master where `files.example.com` resolves to node-1. */
 async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptions = {}) {
-  const played = new PlayedHost(["mktemp"]);
-  const host = { ask: (script: string) => played.run(script) } as unknown as RemoteHost;
+  const fakeHost = new FakeShellHost(["mktemp"]);
+  const host = { ask: (script: string) => fakeHost.run(script) } as unknown as RemoteHost;
   const { probes } = sshDriver;
   try {
     return await withFakeApi(objects, options, async (url) => {
-      played.fake("oc", kubectlScript(url));
-      played.fake("getent", `[ "$2" = files.example.com ] && echo "${site.node(1).address} STREAM $2"`);
-      const room = await probes.capacity(host);
-      return { room, storage: await probes.storage(host, ifKnown(room)), egress: await probes.egress(host) };
+      fakeHost.fake("oc", kubectlScript(url));
+      fakeHost.fake("getent", `[ "$2" = files.example.com ] && echo "${site.node(1).address} STREAM $2"`);
+      const capacity = await probes.capacity(host);
+      return {
+        room: capacity,
+        storage: await probes.storage(host, ifKnown(capacity)),
+        egress: await probes.egress(host),
+      };
     });
   } finally {
-    played.remove();
+    fakeHost.remove();
   }
 }
 
@@ -38,19 +42,19 @@ async function stackWith(fixture: string): Promise<Stack> {
   const given = parse(text, { merge: true }) as ApiObject[];
   const ready = { status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] } };
   const facts = await collectFacts(given.map((object) => ({ ...(object.kind === "Pod" && ready), ...object })));
-  const [room, storage, egress] = [ifKnown(facts.room), ifKnown(facts.storage), ifKnown(facts.egress)];
-  assert.ok(room && storage && egress, JSON.stringify(facts));
+  const [capacity, storage, egress] = [ifKnown(facts.room), ifKnown(facts.storage), ifKnown(facts.egress)];
+  assert.ok(capacity && storage && egress, JSON.stringify(facts));
   const stack = await adoptedStack({ nodes: 5, routers: 2 }, { retireNodes: true });
   const { cluster } = stack;
-  cluster.pods = [...cluster.pods.filter(({ labels }) => labels.has("router")), ...room.pods];
-  cluster.services = [...room.services];
+  cluster.pods = [...cluster.pods.filter(({ labels }) => labels.has("router")), ...capacity.pods];
+  cluster.services = [...capacity.services];
   cluster.volumes = [...storage.volumes];
   cluster.glusterEndpoints = storage.endpoints;
   cluster.aliases = storage.resolved;
   cluster.projects = [...egress.projects];
   for (const { name, egressIPs, egressCIDRs } of egress.subnets) cluster.node(name).egress = { egressIPs, egressCIDRs };
   for (const node of cluster.nodes) {
-    const own = room.nodes.find(({ name }) => name === node.name)?.labels ?? [];
+    const own = capacity.nodes.find(({ name }) => name === node.name)?.labels ?? [];
     const labels = [...nodeLabels(node), ...own, ["kubernetes.io/hostname", node.name]];
     node.marks = { labels: labels.map((label) => label.join("=")), taints: [] };
   }
@@ -73,7 +77,7 @@ describe("data on a leaving host", () => {
       [nodeName(3)]: /only copy of the hostPath volume pv-database/,
       [nodeName(4)]: /only copy of the local volume pv-reports/,
     };
-    for (const [name, says] of Object.entries(expected)) assert.match(await refusalWithout(stack, name), says);
+    for (const [name, pattern] of Object.entries(expected)) assert.match(await refusalWithout(stack, name), pattern);
     await assertNothingDependsOn(stack, nodeName(2));
   });
 
@@ -92,7 +96,8 @@ describe("data on a leaving host", () => {
       /has the hostPath data of shop\/importer-1-aaaaa \(\/srv\/my data\)\. /,
       /serves the NFS volume of the pod shop\/importer-1-aaaaa\./,
     ];
-    for (const [at, says] of expected.entries()) assert.match(await refusalWithout(stack, nodeName(at + 1)), says);
+    for (const [at, pattern] of expected.entries())
+      assert.match(await refusalWithout(stack, nodeName(at + 1)), pattern);
   });
 
   it("is refused for a GlusterFS server until the advice is followed, but not for a GlusterFS client", async () => {
@@ -149,8 +154,8 @@ it("a pod with nodeName in its template is refused, and does not block the drain
 
 it("volumes are still listed if the pods cannot be listed", async () => {
   const volume = { kind: "PersistentVolume", metadata: { name: "pv-1" }, spec: { nfs: { server: "10.0.0.9" } } };
-  const { room, storage } = await collectFacts([volume], { failing: "/api/v1/pods" });
-  assert.equal(ifKnown(room), undefined);
+  const { room: capacity, storage } = await collectFacts([volume], { failing: "/api/v1/pods" });
+  assert.equal(ifKnown(capacity), undefined);
   assert.deepEqual(ifKnown(storage)?.volumes[0]?.servers, [{ protocol: "NFS", host: "10.0.0.9" }]);
 });
 

@@ -1,10 +1,10 @@
 /** Tests the scripts that search for leftovers and credentials, over a real SSH connection. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { credentialFacts, credentialsScript } from "../../../providers/cluster/credentials/facts.ts";
+import { parseCredentialFacts, credentialsScript } from "../../../providers/cluster/credentials/facts.ts";
 import { credentialTable } from "../../../providers/cluster/credentials/table.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { hostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
+import { parseHostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { CredentialTree } from "../../resources/retirement-report/credential-tree.ts";
@@ -24,11 +24,11 @@ describe("the search scripts over a real sshd", () => {
     const host = connections.host({ name: "here", address: "127.0.0.1" });
     const run = async (script: string) => (await host.ask(script, { what: "looking", deadline: 60, ok: "any" })).stdout;
     const words = hostPatterns("master-3.no-such-host.example.com", "203.0.113.21");
-    assert.deepEqual(hostLeftovers(await run(hostLeftoversScript([words])), ["x"]).cut, "");
+    assert.deepEqual(parseHostLeftovers(await run(hostLeftoversScript([words])), ["x"]).cut, "");
     const table = credentialTable("no-such-host", "/nowhere");
     const tree = new CredentialTree();
     try {
-      assert.equal(credentialFacts(await run(credentialsScript(table, tree.root)), table).whole, true);
+      assert.equal(parseCredentialFacts(await run(credentialsScript(table, tree.root)), table).whole, true);
     } finally {
       tree.remove();
     }

@@ -13,14 +13,14 @@ import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
-import { Learning, noConnections, silentRecord } from "../../engine/lifecycle/unrecorded.ts";
-import { changeWithout, master, mastersOf, probed, removalPlanOf, unreachable } from "../../support/world.ts";
+import { SharedFactsHolder, noConnections, silentRecord } from "../../engine/lifecycle/unrecorded.ts";
+import { changeWithout, master, mastersOf, probeOutput, removalPlanOf, unreachable } from "../../support/world.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.example.com"];
 
 /** A fake session whose hosts have no leftovers, unless `said` holds a response. An Error in `said` is thrown. */
-class AnsweringHosts extends Learning {
+class FakeSession extends SharedFactsHolder {
   readonly chain = retirementChain;
   settings = changeWithout(4, [3]).settings;
   readonly run = "run";
@@ -58,7 +58,7 @@ class AnsweringHosts extends Learning {
       ask: (script: string) => {
         const what = ["cluster", "leftovers", "files"].find((part) => script.includes(`part ${part}`)) ?? "credentials";
         this.asked.push(`${what} ${name}`);
-        const answer = this.said[`${what} ${name}`] ?? probed({ [what]: "end\n" });
+        const answer = this.said[`${what} ${name}`] ?? probeOutput({ [what]: "end\n" });
         return answer instanceof Error ? Promise.reject(answer) : Promise.resolve({ stdout: answer });
       },
     };
@@ -68,9 +68,9 @@ class AnsweringHosts extends Learning {
 describe("the search for leftovers", () => {
   it("covers remaining masters, load balancers, nodes and the cluster, but not the leaving master", async () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const hosts = new AnsweringHosts(world);
-    hosts.said[`leftovers ${node0}`] = probed({ leftovers: "named 0 7, /etc/hosts\nend\n" });
-    hosts.said[`cluster ${m0}`] = probed({ cluster: "named 0 Lease|kube-system|a|holderIdentity\nend\n" });
+    const hosts = new FakeSession(world);
+    hosts.said[`leftovers ${node0}`] = probeOutput({ leftovers: "named 0 7, /etc/hosts\nend\n" });
+    hosts.said[`cluster ${m0}`] = probeOutput({ cluster: "named 0 Lease|kube-system|a|holderIdentity\nend\n" });
     const { leftovers: found } = await collectLeftovers(hosts.session, world, change);
     assert.deepEqual(
       hosts.asked.toSorted(),
@@ -88,7 +88,7 @@ describe("the search for leftovers", () => {
   });
   it("queries no host if none leaves, or if the leaving host is no longer contacted", async () => {
     const { world, change } = removalPlanOf(4, []);
-    const hosts = new AnsweringHosts(world);
+    const hosts = new FakeSession(world);
     assert.deepEqual(await collectLeftovers(hosts.session, world, change), {});
     assert.deepEqual(
       await collectLeftovers(hosts.session, world, withLeaving(change, asMasters({ "old.example.com": "10.0.0.9" }))),
@@ -99,9 +99,9 @@ describe("the search for leftovers", () => {
   it("skips hosts that were just unreachable, reports hosts that fail now, and never throws", async () => {
     const { world: whole, change } = removalPlanOf(4, [3]);
     const world = unreachable(unreachable(whole, node0), m0);
-    const hosts = new AnsweringHosts(world);
+    const hosts = new FakeSession(world);
     hosts.said[`leftovers ${lb0}`] = new Error("lb-0: gone");
-    hosts.said[`cluster ${m1}`] = probed({ cluster: "unknown leases: EOF\nend\n" });
+    hosts.said[`cluster ${m1}`] = probeOutput({ cluster: "unknown leases: EOF\nend\n" });
     hosts.said[`cluster ${m2}`] = new Error("m2: gone");
     const { leftovers: found } = await collectLeftovers(hosts.session, world, change);
     assert.match(JSON.stringify(found?.hosts[node0]), /unreachable.*Timed out/);
@@ -122,17 +122,17 @@ describe("the final report", () => {
   });
   afterEach(() => mock.restoreAll());
   const [four, three] = [mastersOf(4), mastersOf(3)];
-  const update = async (hosts: AnsweringHosts, olds: object, news: object) =>
+  const update = async (hosts: FakeSession, olds: object, news: object) =>
     (await plainProvider(reporting, () => hosts.session).update?.("id", olds, news))?.outs as Record<string, unknown>;
   const reportIn = (outs: Record<string, unknown>) => outs["report"] as Record<string, RetirementRecord>;
 
   it("checks the retired host, prints the result, and is stored next to earlier reports", async () => {
-    const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
-    hosts.said[`credentials ${m3}`] = probed({
+    const hosts = new FakeSession(removalPlanOf(4, [3]).world);
+    hosts.said[`credentials ${m3}`] = probeOutput({
       credentials:
         "openssl\nfile 0 /etc/origin/master/admin.kubeconfig\nsubject=CN=system:admin\nnotAfter=Nov 22 10:00:00 2028 GMT\nend\n",
     });
-    hosts.said[`leftovers ${m0}`] = probed({ leftovers: "named 0 5, /etc/hosts\nend\n" });
+    hosts.said[`leftovers ${m0}`] = probeOutput({ leftovers: "named 0 5, /etc/hosts\nend\n" });
     const outs = await update(
       hosts,
       { masters: four, report: { "old.example.com": { at: "before" } } },
@@ -160,14 +160,14 @@ describe("the final report", () => {
     assert.deepEqual([outs["pending"], outs["masters"]], [[], three]);
   });
   it("reports a host that has become unreachable, and the update does not fail", async () => {
-    const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
+    const hosts = new FakeSession(removalPlanOf(4, [3]).world);
     hosts.said[`credentials ${m3}`] = new Error("no route\x1b[2J");
     const record = reportIn(await update(hosts, { masters: four }, { masters: three }))[m3];
     assert.deepEqual([record?.reachable, record?.seen], [false, "no route\\x1b[2J"]);
     assert.ok(printed.every((line) => !line.includes("\x1b")));
   });
   it("destroys credentials before it reports, and the next update does both if destroying fails", async () => {
-    const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
+    const hosts = new FakeSession(removalPlanOf(4, [3]).world);
     hosts.settings = { ...hosts.settings, credentials: "destroy" };
     hosts.said[`files ${m3}`] = new Error("the link broke");
     // After an error without `properties`, Pulumi keeps the old state, in which the report is still pending.
@@ -186,18 +186,18 @@ describe("the final report", () => {
     );
   });
   it("does not query a host that was already gone", async () => {
-    const hosts = new AnsweringHosts(unreachable(removalPlanOf(4, [3]).world, m3));
+    const hosts = new FakeSession(unreachable(removalPlanOf(4, [3]).world, m3));
     const record = reportIn(await update(hosts, { masters: four }, { masters: three }))[m3];
     assert.equal(record?.reachable, false);
     assert.ok(!hosts.asked.some((command) => command.startsWith("credentials")));
   });
   it("queries and prints nothing if no host leaves, and keeps earlier reports", async () => {
-    const hosts = new AnsweringHosts(removalPlanOf(4, []).world);
+    const hosts = new FakeSession(removalPlanOf(4, []).world);
     const outs = await update(hosts, { masters: three, report: { [m3]: { at: "before" } } }, { masters: four });
     assert.deepEqual([outs["report"], hosts.asked, printed], [{ [m3]: { at: "before" } }, [], []]);
   });
   it("appears in a preview only if a change is pending", async () => {
-    const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
+    const hosts = new FakeSession(removalPlanOf(4, [3]).world);
     const provider = plainProvider(reporting, () => hosts.session);
     await provider.check?.({ masters: three, retired: { [m3]: "192.168.55.21" } }, { masters: three });
     assert.deepEqual(printed, []);

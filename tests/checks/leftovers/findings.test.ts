@@ -1,9 +1,9 @@
 /** Tests how each leftover is assigned to a resource or to the administrator, and how Preflight reports it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isLeftToPeople, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
-import { findingsInWords, unsearchedPlaces } from "../../../providers/checks/leftovers/format.ts";
-import { linesNaming } from "../../../providers/cluster/host/patterns.ts";
+import { needsManualFix, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
+import { describeFindings, unsearchedPlaces } from "../../../providers/checks/leftovers/format.ts";
+import { findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
 import type { ObjectMention } from "../../../providers/cluster/leftovers/cluster.ts";
 import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../../providers/cluster/leftovers/host-files.ts";
@@ -20,11 +20,11 @@ import {
   master,
   mastersOf,
   removalPlanOf,
-  swap,
+  replaceOrThrow,
   unreachable,
   withBalancer,
   withFile,
-  withMasterConfig,
+  withHaproxyConfig,
 } from "../../support/world.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
@@ -32,7 +32,7 @@ const [lb0, node0] = ["lb-0.example.com", "node-0.example.com"];
 const none: HostLeftovers = { named: [], unread: [], cut: "" };
 
 /** Adds the leftovers that grep would find in the files of this world, plus those in `more` and `objects`. */
-function swept(
+function withLeftovers(
   world: World,
   change: Change,
   more: Record<string, FileMention[]> = {},
@@ -56,14 +56,14 @@ function swept(
     ),
   };
   const hosts: Leftovers["hosts"] = Object.fromEntries(
-    Object.entries(files).map(([name, some]) => [
+    Object.entries(files).map(([name, items]) => [
       name,
       {
         ...none,
         named: [
           ...leavingPatterns(world, change).flatMap(({ name: leaving, words }) =>
-            some.flatMap(({ path, text }): FileMention[] => {
-              const lines = linesNaming(text, words.whole);
+            items.flatMap(({ path, text }): FileMention[] => {
+              const lines = findMatchingLines(text, words.whole);
               return lines.length === 0 ? [] : [{ leaving, path, lines }];
             }),
           ),
@@ -82,34 +82,34 @@ const object = (kind: string, namespace: string, name: string, key: string): Obj
   name,
   key,
 });
-const findingsBrief = ({ on, what, lines, outcome }: Finding): string =>
-  `${on.split(".")[0] ?? ""} ${what}${lines.length === 0 ? "" : `:${lines.join()}`} → ${isLeftToPeople(outcome) ? "left" : outcome.fixedBy}`;
-const leftOf = (found: readonly Finding[], what: string): string => {
-  const finding = found.find((finding) => finding.what === what && isLeftToPeople(finding.outcome));
-  return finding !== undefined && isLeftToPeople(finding.outcome)
+const summarize = ({ on, what, lines, outcome }: Finding): string =>
+  `${on.split(".")[0] ?? ""} ${what}${lines.length === 0 ? "" : `:${lines.join()}`} → ${needsManualFix(outcome) ? "left" : outcome.fixedBy}`;
+const adviceOf = (found: readonly Finding[], what: string): string => {
+  const finding = found.find((finding) => finding.what === what && needsManualFix(finding.outcome));
+  return finding !== undefined && needsManualFix(finding.outcome)
     ? finding.outcome.left
     : assert.fail(`nothing is left in ${what}`);
 };
 
 describe("a DNS name of the API that resolves to several masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const messageFrom = (...addresses: readonly string[]) => {
+  const resultFor = (...addresses: readonly string[]) => {
     const api = [{ name: "api.example.com", addresses }];
     const hosts = { [m0]: { ...none, api }, [node0]: { ...none, api } };
     return judge({ ...world, leftovers: { hosts, cluster: { named: [], unknown: [] } } }, change, mastersOf(4));
   };
   it("is reported as a manual step if it includes the leaving master", () => {
-    const { refusals, left = [] } = messageFrom("192.168.55.8", "192.168.55.12", "192.168.55.21");
+    const { refusals, left = [] } = resultFor("192.168.55.8", "192.168.55.12", "192.168.55.21");
     assert.deepEqual(refusals, []);
     assert.deepEqual(left, ["the name api.example.com names master-3.example.com on 2 hosts"]);
   });
   it("is refused if it resolves only to the leaving master, because every kubelet would lose the API", () =>
     assert.match(
-      messageFrom("192.168.55.21").refusals.join(),
+      resultFor("192.168.55.21").refusals.join(),
       /a kubelet that stays asks a master that leaves: the name api\.example\.com on .*192\.168\.55\.21 alone/,
     ));
   it("is not reported if it does not include the leaving master", () =>
-    assert.deepEqual(messageFrom("192.168.55.8").left, []));
+    assert.deepEqual(resultFor("192.168.55.8").left, []));
 });
 
 describe("a retired master that remains a load balancer", () => {
@@ -127,18 +127,18 @@ describe("a retired master that remains a load balancer", () => {
 
   for (const host of [m3, "api.example.com"])
     it(`a kubelet may use ${host} at haproxy's port, but not at the API's`, () => {
-      const askersAt = (port: number) =>
+      const clientsAt = (port: number) =>
         findingsOf({
           kubeconfigs: [{ path, cluster: "c", server: `https://${host}:${port}`, lines: [4] }],
           named: host === m3 ? [{ leaving: m3, path, lines: [4] }] : [],
           api: [{ name: host, addresses: ["192.168.55.21"] }],
         }).map(({ asks }) => asks);
-      assert.deepEqual([askersAt(9443), askersAt(8443)], [[], ["kubelet"]]);
+      assert.deepEqual([clientsAt(9443), clientsAt(8443)], [[], ["kubelet"]]);
     });
 
   it("other references get the advice that they may still be valid", () =>
     assert.match(
-      leftOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
+      adviceOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
       /^keep it if it refers to the load balancer/,
     ));
 });
@@ -151,9 +151,9 @@ describe("a healthy cluster that loses master-3", () => {
     object("Lease", "kube-system", "kube-controller-manager", "holderIdentity"),
   ];
   it("every reference is removed by one of the resources", () => {
-    const found = leftoverFindings(swept(world, change, {}, objects), change);
-    assert.deepEqual(found.filter(({ outcome }) => isLeftToPeople(outcome)).map(findingsBrief), []);
-    const messages = found.map(findingsBrief);
+    const found = leftoverFindings(withLeftovers(world, change, {}, objects), change);
+    assert.deepEqual(found.filter(({ outcome }) => needsManualFix(outcome)).map(summarize), []);
+    const messages = found.map(summarize);
     for (const line of [
       "lb-0 /etc/haproxy/haproxy.cfg:26 → LoadBalancerPool",
       "master-0 /etc/etcd/etcd.conf:10 → EtcdMembership",
@@ -170,7 +170,7 @@ describe("a healthy cluster that loses master-3", () => {
   it("a remaining kubelet that uses the leaving master is refused, with file, line and fix", () => {
     const kubelet = [{ leaving: m3, path: "/etc/origin/node/node.kubeconfig", lines: [5] }];
     const more = { [master(0)]: kubelet, "node-0.example.com": kubelet };
-    const { refusals } = judge(swept(world, change, more, objects), change, mastersOf(4));
+    const { refusals } = judge(withLeftovers(world, change, more, objects), change, mastersOf(4));
     assert.equal(refusals.length, 1, refusals.join("\n"));
     assert.match(
       refusals[0] ?? "",
@@ -178,7 +178,7 @@ describe("a healthy cluster that loses master-3", () => {
     );
   });
   it("Preflight lists the responsible resources in a single note", () => {
-    const { notes, refusals } = judge(swept(world, change, {}, objects), change, mastersOf(4));
+    const { notes, refusals } = judge(withLeftovers(world, change, {}, objects), change, mastersOf(4));
     assert.deepEqual(refusals, []);
     const lines = notes.filter((note) => /named|looked/.test(note));
     assert.equal(lines.length, 1, lines.join("\n"));
@@ -190,7 +190,7 @@ describe("a healthy cluster that loses master-3", () => {
   it("nothing is reported if no search was run, or if no host leaves", () => {
     assert.deepEqual(leftoverFindings(world, change), []);
     const adopted = removalPlanOf(4, []);
-    const quiet = judge(swept(adopted.world, adopted.change), adopted.change, mastersOf(4));
+    const quiet = judge(withLeftovers(adopted.world, adopted.change), adopted.change, mastersOf(4));
     assert.deepEqual(
       quiet.notes.filter((note) => /named|looked/.test(note)),
       [],
@@ -209,57 +209,59 @@ describe("a reference that no edit removes is left to the administrator", () => 
   const { world, change } = removalPlanOf(4, [3]);
   it("only the unedited line is left in a file that a resource edits", () => {
     const state = withFile(world, m1, "masterConfig", (text) => `${text}masterPublicURL: https://${m3}:8443\n`);
-    const found = leftoverFindings(swept(state, change), change).filter(
+    const found = leftoverFindings(withLeftovers(state, change), change).filter(
       ({ on, what }) => on === m1 && what.endsWith("config.yaml"),
     );
-    assert.deepEqual(found.map(findingsBrief), [
+    assert.deepEqual(found.map(summarize), [
       "master-1 /etc/origin/master/master-config.yaml:10 → MasterConfig",
       "master-1 /etc/origin/master/master-config.yaml:19 → left",
     ]);
     assert.match(
-      leftOf(found, "/etc/origin/master/master-config.yaml"),
+      adviceOf(found, "/etc/origin/master/master-config.yaml"),
       /^MasterConfig changes etcdClientInfo.urls, .* https:\/\/lb-0\.example\.com:8443\), then `master-restart api`/,
     );
   });
   it("a line is left if the edit removes only one of its references", () => {
     // The edit of NO_PROXY does not recognize the address inside a URL.
-    const state = withFile(world, m1, "masterEnv", (text) => swap(text, `${m3},`, `${m3},http://192.168.55.21:1,`));
-    const found = leftoverFindings(swept(state, change), change).filter(
+    const state = withFile(world, m1, "masterEnv", (text) =>
+      replaceOrThrow(text, `${m3},`, `${m3},http://192.168.55.21:1,`),
+    );
+    const found = leftoverFindings(withLeftovers(state, change), change).filter(
       ({ on, what }) => on === m1 && what.endsWith("master.env"),
     );
-    assert.deepEqual(found.map(findingsBrief), ["master-1 /etc/origin/master/master.env:3 → left"]);
+    assert.deepEqual(found.map(summarize), ["master-1 /etc/origin/master/master.env:3 → left"]);
   });
   it("a second occurrence of the address is left if only the server line is removed", () => {
     const found = leftoverFindings(
-      swept(
-        withMasterConfig(world, lb0, (text) =>
-          swap(text, "    stats uri /", "    stats uri /\n    http-request deny if { src 192.168.55.21 }"),
+      withLeftovers(
+        withHaproxyConfig(world, lb0, (text) =>
+          replaceOrThrow(text, "    stats uri /", "    stats uri /\n    http-request deny if { src 192.168.55.21 }"),
         ),
         change,
       ),
       change,
     ).filter(({ on }) => on === lb0);
-    assert.deepEqual(found.map(findingsBrief), [
+    assert.deepEqual(found.map(summarize), [
       "lb-0 /etc/haproxy/haproxy.cfg:27 → LoadBalancerPool",
       "lb-0 /etc/haproxy/haproxy.cfg:14 → left",
     ]);
   });
   it("a file in haproxy's directory is left if haproxy does not read it", () => {
     const found = leftoverFindings(
-      swept(world, change, { [lb0]: [{ leaving: m3, path: "/etc/haproxy/old.cfg", lines: [3] }] }),
+      withLeftovers(world, change, { [lb0]: [{ leaving: m3, path: "/etc/haproxy/old.cfg", lines: [3] }] }),
       change,
     );
-    assert.match(leftOf(found, "/etc/haproxy/old.cfg"), /^LoadBalancerPool takes out server lines/);
+    assert.match(adviceOf(found, "/etc/haproxy/old.cfg"), /^LoadBalancerPool takes out server lines/);
   });
   it("references are left if their resource cannot compute its plan", () => {
-    const state = swept(world, change);
+    const state = withLeftovers(world, change);
     const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change);
-    assert.ok(!found.some(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === "MasterConfig"));
-    assert.match(leftOf(found, "/etc/origin/master/master.env"), /^MasterConfig changes/);
+    assert.ok(!found.some(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === "MasterConfig"));
+    assert.match(adviceOf(found, "/etc/origin/master/master.env"), /^MasterConfig changes/);
   });
   it("cluster objects are left if only an administrator can fix them", () => {
     const found = leftoverFindings(
-      swept(world, change, {}, [
+      withLeftovers(world, change, {}, [
         object("DaemonSet", "kube-service-catalog", "apiserver", "args"),
         object("ConfigMap", "kube-system", "calico-config", "etcd_endpoints"),
         object("Endpoints", "kube-system", "etcd", "addresses"),
@@ -267,18 +269,18 @@ describe("a reference that no edit removes is left to the administrator", () => 
       change,
     );
     assert.match(
-      leftOf(found, "DaemonSet kube-service-catalog/apiserver (args)"),
+      adviceOf(found, "DaemonSet kube-service-catalog/apiserver (args)"),
       /^`oc edit daemonset apiserver -n kube-service-catalog`: .*--etcd-servers/,
     );
     assert.match(
-      leftOf(found, "ConfigMap kube-system/calico-config (etcd_endpoints)"),
+      adviceOf(found, "ConfigMap kube-system/calico-config (etcd_endpoints)"),
       /^`oc edit configmap calico-config -n kube-system`: .* etcd_endpoints/,
     );
-    assert.match(leftOf(found, "Endpoints kube-system/etcd (addresses)"), /`oc edit endpoints etcd -n kube-system`$/);
+    assert.match(adviceOf(found, "Endpoints kube-system/etcd (addresses)"), /`oc edit endpoints etcd -n kube-system`$/);
   });
   it("login and etcd monitoring settings are left, with the commands to fix them", () => {
     const found = leftoverFindings(
-      swept(world, change, {}, [
+      withLeftovers(world, change, {}, [
         object("ConfigMap", "openshift-web-console", "webconsole-config", "webconsole-config.yaml"),
         object("ConfigMap", "openshift-console", "console-config", "console-config.yaml"),
         object("ConfigMap", "openshift-monitoring", "cluster-monitoring-config", "config.yaml"),
@@ -309,11 +311,11 @@ describe("a reference that no edit removes is left to the administrator", () => 
         /^`oc set env deploymentconfig\/registry-console -n default 'OPENSHIFT_OAUTH_PROVIDER_URL=<URL>'`, where <URL> is /,
       ],
     ];
-    for (const [what, advice] of table) assert.match(leftOf(found, what), advice);
+    for (const [what, advice] of table) assert.match(adviceOf(found, what), advice);
   });
   it("references that remain after all resources have run are left", () => {
     const three = removalPlanOf(3, []).world;
-    const state = swept(
+    const state = withLeftovers(
       { ...three, hosts: { ...three.hosts, [m3]: removalPlanOf(4, [3]).world.hosts[m3] ?? assert.fail() } },
       change,
       {},
@@ -325,7 +327,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     const off = { ...state, hosts: { ...state.hosts, [m3]: { unreachable: "off" } } };
     const acknowledged = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${m3}`] } };
     const found = leftoverFindings(off, acknowledged);
-    assert.deepEqual(found.map(findingsBrief), [
+    assert.deepEqual(found.map(summarize), [
       "the cluster Endpoints default/kubernetes (addresses) → left",
       "the cluster Lease kube-system/kube-controller-manager (holderIdentity) → left",
     ]);
@@ -374,7 +376,8 @@ describe("formatting the findings", () => {
     lines,
     outcome: { left: "mend it" },
   });
-  const words = (some: Finding[]) => findingsInWords(some, (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""));
+  const words = (items: Finding[]) =>
+    describeFindings(items, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
   it("the same file and line on several hosts become one sentence", () =>
     assert.deepEqual(
       words([
@@ -428,7 +431,7 @@ describe("the plan of the report", () => {
   const { world, change } = removalPlanOf(5, [2, 3]);
   it("has one step for each leaving host, with the references to that host", () => {
     const more = { [m0]: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] };
-    const steps = planReport(withBalancer(swept(world, change, more), lb0, {}), change);
+    const steps = planReport(withBalancer(withLeftovers(world, change, more), lb0, {}), change);
     assert.deepEqual(
       steps.map(({ do: what, host }) => `${what} ${host}`),
       [`report ${m2}`, `report ${m3}`],

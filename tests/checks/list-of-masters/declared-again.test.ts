@@ -5,7 +5,7 @@ import { type Decision, noDecision } from "../../../providers/engine/ledger/deci
 import { storedLedger } from "../../../providers/engine/lifecycle/resource-ledger.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
-import { inTexts } from "../../support/preflight.ts";
+import { withRefusalMessages } from "../../support/preflight.ts";
 import {
   changeWithout,
   healthyWorld,
@@ -30,18 +30,18 @@ const decided = (known: object): Decision => ({
   ...noDecision,
   stored: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
 });
-const judged = (world: World, known: object) =>
-  inTexts(preflight.checkChange(world, change, mastersOf(3), decided(known))).refusals;
+const refusalsFor = (world: World, known: object) =>
+  withRefusalMessages(preflight.checkChange(world, change, mastersOf(3), decided(known))).refusals;
 
-const noEtcdThere = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+const noEtcd = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
 const worlds: [string, World][] = [
   [
     "it is as its retirement left it",
-    withMaster(withoutFourthMember, m3, { ...noEtcdThere, pods: [], disabledPods: ["apiserver.yaml"], listeners: [] }),
+    withMaster(withoutFourthMember, m3, { ...noEtcd, pods: [], disabledPods: ["apiserver.yaml"], listeners: [] }),
   ],
   [
     "it was dead and woke up: its API and controllers work, its etcd was told to go",
-    withMaster(withoutFourthMember, m3, noEtcdThere),
+    withMaster(withoutFourthMember, m3, noEtcd),
   ],
   ["it is off", unreachable(withoutFourthMember, m3)],
 ];
@@ -49,15 +49,15 @@ const worlds: [string, World][] = [
 describe("a retired master is declared again with another address", () => {
   for (const [what, world] of worlds)
     it(what, () =>
-      assert.deepEqual(judged(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
+      assert.deepEqual(refusalsFor(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
         `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
       ]),
     );
   it("is refused without a date if an earlier release retired it", () =>
     assert.match(
-      judged(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
+      refusalsFor(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
       /^master-3\S+ was retired earlier at 192\.168\.55\.99, /,
     ));
   it("is accepted as a new master if it was reinstalled and is an etcd member", () =>
-    assert.deepEqual(judged(four, {}), []));
+    assert.deepEqual(refusalsFor(four, {}), []));
 });

@@ -36,7 +36,7 @@ const retiredWorld: World = {
     },
   },
 };
-const namedWorld: World = { ...retiredWorld, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) };
+const stillListedWorld: World = { ...retiredWorld, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) };
 
 describe("a master that was retired after the state was written", () => {
   it("causes no refusal and no step if it is reachable", () => {
@@ -57,14 +57,14 @@ describe("a master that was retired after the state was written", () => {
     );
   });
   it("is refused until host-gone is acknowledged if it is unreachable and still referred to", () => {
-    const { refusals } = judge(unreachable(namedWorld, m3), change, four);
+    const { refusals } = judge(unreachable(stillListedWorld, m3), change, four);
     assert.match(
       refusals.join(),
       /^master-3\.example\.com leaves and cannot be reached .*`host-gone:master-3\.example\.com`/,
     );
     assert.equal(refusals.length, 1);
     const acknowledged = changeWithout(4, [3], [`host-gone:${m3}`]);
-    assert.deepEqual(judge(unreachable(namedWorld, m3), acknowledged, four).refusals, []);
+    assert.deepEqual(judge(unreachable(stillListedWorld, m3), acknowledged, four).refusals, []);
   });
   it("is refused with advice if an equally old configuration still declares it", () => {
     const { refusals } = judge(retiredWorld, changeWithout(4, []), four);

@@ -8,7 +8,7 @@ import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
-import { inTexts, preflightTexts as judge } from "../../support/preflight.ts";
+import { withRefusalMessages, preflightTexts as judge } from "../../support/preflight.ts";
 import {
   changeWithout,
   master,
@@ -23,9 +23,12 @@ import {
 
 const [lb0, m3] = ["lb-0.example.com", master(3)];
 const { world, change } = removalPlanOf(4, [3]);
-const same = changeWithout(4, []);
-const memory = (was: RememberedHosts, acknowledged: readonly string[] = []): LastUp => ({ known: was, acknowledged });
-const known = identitiesToKeep(world, same, memory({}));
+const noChange = changeWithout(4, []);
+const lastUpWith = (was: RememberedHosts, acknowledged: readonly string[] = []): LastUp => ({
+  known: was,
+  acknowledged,
+});
+const known = identitiesToKeep(world, noChange, lastUpWith({}));
 const other = "0123456789abcdef0123456789abcdef";
 /** The creation time of every Node in the test cluster. */
 const node = "1698832800";
@@ -41,8 +44,8 @@ const replaced = (n: number): World =>
   }));
 const withRisks = (change: Change, ...risks: readonly string[]): Change =>
   changeWithout(4, isLeaving(m3, change) ? [3] : [], risks);
-const refusals = (state: World, asked: Change, was: RememberedHosts = known) =>
-  judge(state, asked, mastersOf(4), was).refusals;
+const refusals = (state: World, requested: Change, was: RememberedHosts = known) =>
+  judge(state, requested, mastersOf(4), was).refusals;
 
 describe("the stored identities", () => {
   it("have the machine ids of masters and load balancers, and the members and Nodes of masters", () => {
@@ -52,16 +55,16 @@ describe("the stored identities", () => {
   });
   it("are kept for unreachable and retired hosts", () => {
     const state = unreachable(world, master(2));
-    assert.deepEqual(identitiesToKeep(state, same, memory(known))[master(2)], known[master(2)]);
+    assert.deepEqual(identitiesToKeep(state, noChange, lastUpWith(known))[master(2)], known[master(2)]);
     assert.deepEqual(
-      identitiesToKeep(removalPlanOf(3, []).world, changeWithout(3, []), memory(known))[master(3)],
+      identitiesToKeep(removalPlanOf(3, []).world, changeWithout(3, []), lastUpWith(known))[master(3)],
       known[master(3)],
     );
   });
   it("are not replaced by a new machine id until that is acknowledged", () => {
-    assert.deepEqual(identitiesToKeep(reinstalled(1), same, memory(known)), known);
-    const risk = withRisks(same, `machine-changed:${master(1)}`);
-    assert.deepEqual(identitiesToKeep(reinstalled(1), risk, memory(known))[master(1)], {
+    assert.deepEqual(identitiesToKeep(reinstalled(1), noChange, lastUpWith(known)), known);
+    const risk = withRisks(noChange, `machine-changed:${master(1)}`);
+    assert.deepEqual(identitiesToKeep(reinstalled(1), risk, lastUpWith(known))[master(1)], {
       machine: other,
       member: memberIdOf(1),
       node,
@@ -71,17 +74,17 @@ describe("the stored identities", () => {
     const state = withMaster(world, master(1), ({ identity }) => ({
       identity: { ...identity, machineId: "cat: /etc/machine-id: No such file" },
     }));
-    assert.deepEqual(currentIdentities(state, same)[master(1)], { member: memberIdOf(1), node });
+    assert.deepEqual(currentIdentities(state, noChange)[master(1)], { member: memberIdOf(1), node });
     assert.deepEqual(refusals(state, change), []);
   });
   it("are kept in the ledger, and Preflight compares the hosts with them", () => {
-    const ledger = preflight.recordObserved(world, same, noDecision);
+    const ledger = preflight.recordObserved(world, noChange, noDecision);
     assert.deepEqual(fieldOf(ledger, "identity"), known);
     assert.equal(
-      preflight.checkChange(reinstalled(1), same, mastersOf(4), { ...noDecision, ledger }).refusals.length,
+      preflight.checkChange(reinstalled(1), noChange, mastersOf(4), { ...noDecision, ledger }).refusals.length,
       1,
     );
-    assert.deepEqual(preflight.checkChange(reinstalled(1), same, mastersOf(4), noDecision).refusals, []);
+    assert.deepEqual(preflight.checkChange(reinstalled(1), noChange, mastersOf(4), noDecision).refusals, []);
   });
 });
 
@@ -105,20 +108,20 @@ describe("a load balancer that is no longer declared", () => {
   it("is forgotten once that is acknowledged, and is accepted if no host leaves or it was only renamed", () => {
     const accepting = without(withRisks(change, `balancer-forgotten:${lb0}`));
     assert.deepEqual(refusals(state, accepting), []);
-    assert.ok(!(lb0 in identitiesToKeep(state, accepting, memory(known))));
-    assert.deepEqual(refusals(state, without(same)), [], "nobody leaves");
+    assert.ok(!(lb0 in identitiesToKeep(state, accepting, lastUpWith(known))));
+    assert.deepEqual(refusals(state, without(noChange)), [], "nobody leaves");
     const renamed = { ...state, balancers: { ...balancers, "lb-x": world.balancers[lb0] ?? assert.fail() } };
     assert.deepEqual(refusals(renamed, without(change)), [], "it has another name now");
   });
 });
 
 describe("a different host at a known address", () => {
-  for (const [what, asked] of [
-    ["nobody leaves", same],
+  for (const [what, requested] of [
+    ["nobody leaves", noChange],
     ["a removal", change],
   ] as const)
     it(`another machine is refused: ${what}`, () =>
-      assert.deepEqual(refusals(reinstalled(1), asked), [
+      assert.deepEqual(refusals(reinstalled(1), requested), [
         `master-1.example.com (192.168.55.12) is another machine than at the last \`pulumi up\`: its machine id is ${other}, and was ${machineOf(world, 1)}. ` +
           "If that address is wrong, correct it; if the host was installed anew, acknowledge `machine-changed:master-1.example.com` until the next `pulumi up` is through",
       ]));
@@ -129,14 +132,14 @@ describe("a different host at a known address", () => {
     );
     const state = withBalancer(world, lb0, ({ identity }) => ({ identity: { ...identity, machineId: other } }));
     assert.match(
-      refusals(state, same).join(),
+      refusals(state, noChange).join(),
       /^lb-0\.example\.com is another machine .*`machine-changed:lb-0\.example\.com`/,
     );
   });
   it("another machine is accepted only by `machine-changed` with that host's name", () => {
-    assert.deepEqual(refusals(reinstalled(1), withRisks(same, `machine-changed:${master(1)}`)), []);
-    assert.equal(refusals(reinstalled(1), withRisks(same, `machine-changed:${master(2)}`)).length, 1);
-    assert.equal(refusals(reinstalled(1), withRisks(same, `member-changed:${master(1)}`)).length, 1);
+    assert.deepEqual(refusals(reinstalled(1), withRisks(noChange, `machine-changed:${master(1)}`)), []);
+    assert.equal(refusals(reinstalled(1), withRisks(noChange, `machine-changed:${master(2)}`)).length, 1);
+    assert.equal(refusals(reinstalled(1), withRisks(noChange, `member-changed:${master(1)}`)).length, 1);
   });
 
   it("another etcd member is refused if a master leaves", () =>
@@ -145,25 +148,28 @@ describe("a different host at a known address", () => {
         "If nobody replaced it, find out who did; if it was replaced on purpose, acknowledge `member-changed:master-1.example.com` until the next `pulumi up` is through",
     ]));
   it("another etcd member gets a note in every run in which no host leaves", () => {
-    const { refusals: none, notes } = judge(replaced(1), same, mastersOf(4), known);
+    const { refusals: none, notes } = judge(replaced(1), noChange, mastersOf(4), known);
     assert.deepEqual(none, []);
     assert.ok(notes.some((note) => /^the etcd member of master-1\.example\.com .* is another/.test(note)));
-    assert.deepEqual(identitiesToKeep(replaced(1), same, memory(known)), known);
+    assert.deepEqual(identitiesToKeep(replaced(1), noChange, lastUpWith(known)), known);
   });
   it("another etcd member is stored once it is acknowledged", () => {
     const risk = withRisks(change, `member-changed:${master(1)}`);
     assert.deepEqual(refusals(replaced(1), risk), []);
-    assert.equal(identitiesToKeep(replaced(1), risk, memory(known))[master(1)]?.member, "1122334455667788");
+    assert.equal(identitiesToKeep(replaced(1), risk, lastUpWith(known))[master(1)]?.member, "1122334455667788");
   });
   it("every member is reported if all member ids have changed", () => {
     const state = withEtcd(world, ({ members }) => ({
       members: members.map((member) => ({ ...member, id: `a${member.id.slice(1)}` })),
     }));
-    assert.equal(checkChangedHosts(state, same, memory(known)).notes.length, Object.entries(mastersOf(4)).length);
+    assert.equal(
+      checkChangedHosts(state, noChange, lastUpWith(known)).notes.length,
+      Object.entries(mastersOf(4)).length,
+    );
   });
   it("the removed member of the leaving master does not count as changed", () => {
     const state = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
-    assert.deepEqual(checkChangedHosts(state, change, memory(known)), {
+    assert.deepEqual(checkChangedHosts(state, change, lastUpWith(known)), {
       refusals: [],
       passing: [],
       notes: [],
@@ -171,21 +177,21 @@ describe("a different host at a known address", () => {
     });
   });
   it("an acknowledgement that is no longer needed is reported", () => {
-    const risk = withRisks(same, `machine-changed:${master(1)}`);
-    assert.deepEqual(checkChangedHosts(world, risk, memory(known)).notes, [
+    const risk = withRisks(noChange, `machine-changed:${master(1)}`);
+    assert.deepEqual(checkChangedHosts(world, risk, lastUpWith(known)).notes, [
       "`machine-changed:master-1.example.com` is acknowledged and needed no more: take it out of acknowledge",
     ]);
-    assert.deepEqual(checkChangedHosts(reinstalled(1), risk, memory(known)).notes, []);
+    assert.deepEqual(checkChangedHosts(reinstalled(1), risk, lastUpWith(known)).notes, []);
   });
 });
 
 describe("an acknowledgement left from the last `up`", () => {
-  const [risk, olds] = [`machine-changed:${master(1)}`, memory(known, [`machine-changed:${master(1)}`])];
-  const messageFrom = (state: World, ...risks: readonly string[]) =>
-    inTexts(checkChangedHosts(state, withRisks(same, ...risks), olds)).refusals;
+  const [risk, lastUp] = [`machine-changed:${master(1)}`, lastUpWith(known, [`machine-changed:${master(1)}`])];
+  const refusalsWith = (state: World, ...risks: readonly string[]) =>
+    withRefusalMessages(checkChangedHosts(state, withRisks(noChange, ...risks), lastUp)).refusals;
 
   it("does not accept another new machine, and the refusal offers one with that machine's id", () => {
-    const [refusal = "", ...more] = messageFrom(reinstalled(1), risk);
+    const [refusal = "", ...more] = refusalsWith(reinstalled(1), risk);
     assert.deepEqual(more, []);
     assert.ok(
       refusal.endsWith(
@@ -193,25 +199,25 @@ describe("an acknowledgement left from the last `up`", () => {
       ),
       refusal,
     );
-    assert.deepEqual(identitiesToKeep(reinstalled(1), withRisks(same, risk), olds)[master(1)], known[master(1)]);
+    assert.deepEqual(identitiesToKeep(reinstalled(1), withRisks(noChange, risk), lastUp)[master(1)], known[master(1)]);
   });
   it("keeps accepting a machine if it includes that machine's id", () => {
-    const accepting = withRisks(same, risk, `${risk}:01234567`);
-    assert.deepEqual(messageFrom(reinstalled(1), risk, `${risk}:01234567`), []);
-    assert.equal(identitiesToKeep(reinstalled(1), accepting, olds)[master(1)]?.machine, other);
-    assert.equal(messageFrom(reinstalled(1), `${risk}:76543210`).length, 1);
+    const accepting = withRisks(noChange, risk, `${risk}:01234567`);
+    assert.deepEqual(refusalsWith(reinstalled(1), risk, `${risk}:01234567`), []);
+    assert.equal(identitiesToKeep(reinstalled(1), accepting, lastUp)[master(1)]?.machine, other);
+    assert.equal(refusalsWith(reinstalled(1), `${risk}:76543210`).length, 1);
   });
   it("has no effect for a leaving master", () => {
-    const asked = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
+    const requested = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
     assert.match(
-      inTexts(checkChangedHosts(reinstalled(3), asked, memory(known))).refusals.join(),
+      withRefusalMessages(checkChangedHosts(reinstalled(3), requested, lastUpWith(known))).refusals.join(),
       /^master-3\S+ \(192\.168\.55\.21\) is another machine .* The replacement is not retired instead of the old master\. Put `master-3\S+: \{ address: 192\.168\.55\.21 \}` back .* with `machine-changed:master-3\.example\.com` acknowledged; if it is to go, delete the line again then$/,
     );
   });
   it("is not needed for a master that is declared again, because the stored identity is the retired one's", () => {
     const before = mastersOf(3);
-    assert.deepEqual(checkChangedHosts(reinstalled(3), same, { ...memory(known), before }).refusals, []);
-    assert.equal(identitiesToKeep(reinstalled(3), same, { ...memory(known), before })[m3]?.machine, other);
+    assert.deepEqual(checkChangedHosts(reinstalled(3), noChange, { ...lastUpWith(known), before }).refusals, []);
+    assert.equal(identitiesToKeep(reinstalled(3), noChange, { ...lastUpWith(known), before })[m3]?.machine, other);
   });
 });
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { checkClocks, mostClockDifference } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
+import { checkClocks, maxClockDifference } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
 import { type ClockDifference, clockDifference } from "../../../providers/cluster/host/facts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
-import { inTexts, preflightTexts as judge } from "../../support/preflight.ts";
+import { withRefusalMessages, preflightTexts as judge } from "../../support/preflight.ts";
 import { changeWithout, master, mastersOf, removalPlanOf, withMaster } from "../../support/world.ts";
 
 describe("the measured clock difference", () => {
@@ -16,9 +16,9 @@ describe("the measured clock difference", () => {
         fc.nat(60_000),
         fc.nat(60_000),
         (milliseconds, before, after) => {
-          const looked = 1_800_000_000_500;
-          const time = Math.floor((looked + milliseconds) / 1000);
-          const { least, most } = clockDifference(time, looked - before, looked + after) ?? assert.fail();
+          const readAt = 1_800_000_000_500;
+          const time = Math.floor((readAt + milliseconds) / 1000);
+          const { least, most } = clockDifference(time, readAt - before, readAt + after) ?? assert.fail();
           assert.ok(least <= milliseconds / 1000 && milliseconds / 1000 <= most, `${least} ${most}`);
         },
       ),
@@ -30,18 +30,18 @@ describe("the measured clock difference", () => {
 
 const { world, change } = removalPlanOf(4, [3]);
 const noRemoval = changeWithout(4, []);
-function set(state: World, hosts: Readonly<Record<number, number | ClockDifference>>): World {
-  return Object.entries(hosts).reduce((world, [n, by]) => {
-    const ahead = typeof by === "number" ? { least: by - 0.5, most: by + 0.5 } : by;
+function withClocks(state: World, hosts: Readonly<Record<number, number | ClockDifference>>): World {
+  return Object.entries(hosts).reduce((world, [n, offset]) => {
+    const ahead = typeof offset === "number" ? { least: offset - 0.5, most: offset + 0.5 } : offset;
     return withMaster(world, master(Number(n)), ({ identity }) => ({ identity: { ...identity, ahead } }));
   }, state);
 }
-const refused = (hosts: Parameters<typeof set>[1]) =>
-  inTexts(checkClocks(set(world, hosts), change, undefined)).refusals ?? [];
+const refused = (hosts: Parameters<typeof withClocks>[1]) =>
+  withRefusalMessages(checkClocks(withClocks(world, hosts), change, undefined)).refusals ?? [];
 
 describe("the masters' clocks", () => {
   it("a removal is refused once if a clock is ten minutes ahead of this machine's", () => {
-    const found = judge(set(world, { 0: 0, 1: 600, 2: 1, 3: 0 }), change, mastersOf(4));
+    const found = judge(withClocks(world, { 0: 0, 1: 600, 2: 1, 3: 0 }), change, mastersOf(4));
     assert.deepEqual(found.refusals, [
       "the clock of master-1.example.com is 10 minutes ahead of this machine's; set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it",
     ]);
@@ -56,11 +56,11 @@ describe("the masters' clocks", () => {
       /^the clock of master-1\.example\.com is 80 s ahead of that of master-0\.example\.com;/,
     ));
   it("a wrong clock is only a note if no host leaves", () => {
-    const found = checkClocks(set(world, { 1: 600 }), noRemoval, undefined);
+    const found = checkClocks(withClocks(world, { 1: 600 }), noRemoval, undefined);
     assert.deepEqual(found, { notes: ["the clock of master-1.example.com is 10 minutes ahead of this machine's"] });
   });
-  for (const by of [0, 1, mostClockDifference - 1, 1 - mostClockDifference])
-    it(`a difference of ${by} s is accepted`, () => assert.deepEqual(refused({ 0: by }), []));
+  for (const offset of [0, 1, maxClockDifference - 1, 1 - maxClockDifference])
+    it(`a difference of ${offset} s is accepted`, () => assert.deepEqual(refused({ 0: offset }), []));
   it("a difference that a slow response may explain is accepted", () => {
     assert.deepEqual(refused({ 0: { least: 10, most: 600 }, 1: { least: -600, most: 5 } }), []);
     assert.equal(refused({ 0: { least: 61, most: 600 } }).length, 1);

@@ -1,16 +1,16 @@
-/** How the output of `budgetProbe` is parsed, and which pods a PDB selects. */
+/** How the output of `pdbProbe` is parsed, and which pods a PDB selects. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import {
   type Pdb,
   type PdbFacts,
-  budgetFacts,
-  budgetProbe,
+  parsePdbFacts,
+  pdbProbe,
   selectsPod,
 } from "../../../providers/cluster/api/disruption-budgets.ts";
 import { jsonPart, rowOf, rowsPart } from "../../support/oc-output.ts";
-import { probed } from "../../support/world.ts";
+import { probeOutput } from "../../support/world.ts";
 
 const [node, other] = ["master-3.example.com", "master-2.example.com"];
 const pdb = (name: string, spec: object, more: object = {}) => ({
@@ -37,10 +37,10 @@ const [podsText] = rowsPart(
   rowOf({ namespace: "kube-system", name: "bare" }),
 );
 const answer = (budgets = budgetsText, pods = podsText, exit = 0): string =>
-  probed({ budgets: [budgets, exit], [`pods:${node}`]: [pods, exit] });
-const facts = (found: ReturnType<typeof budgetFacts>): PdbFacts =>
+  probeOutput({ budgets: [budgets, exit], [`pods:${node}`]: [pods, exit] });
+const facts = (found: ReturnType<typeof parsePdbFacts>): PdbFacts =>
   "unknown" in found ? assert.fail(found.unknown) : found;
-const read = (budgets?: string, pods?: string): PdbFacts => facts(budgetFacts(answer(budgets, pods), [node]));
+const read = (budgets?: string, pods?: string): PdbFacts => facts(parsePdbFacts(answer(budgets, pods), [node]));
 const parsed = (item: object): Pdb => read(listOf(item)).budgets[0] ?? assert.fail("no budget");
 
 describe("parsing the output of the PDB probe", () => {
@@ -71,17 +71,17 @@ describe("parsing the output of the PDB probe", () => {
     );
   });
   it("an empty selector selects everything from policy/v1 on, nothing in policy/v1beta1", () => {
-    const of = (apiVersion: string | undefined) => parsed(pdb("all", { selector: {} }, { apiVersion }));
+    const pdbWith = (apiVersion: string | undefined) => parsed(pdb("all", { selector: {} }, { apiVersion }));
     const pod = { namespace: "demo" };
     for (const [version, all] of [
       ["policy/v1", true],
       ["policy/v1beta1", false],
       [undefined, true],
     ] as const) {
-      assert.equal(of(version).empty, true);
-      assert.equal(selectsPod(of(version), pod, new Map([["a", "b"]])), all, version);
+      assert.equal(pdbWith(version).empty, true);
+      assert.equal(selectsPod(pdbWith(version), pod, new Map([["a", "b"]])), all, version);
     }
-    assert.equal(selectsPod(of("policy/v1"), { namespace: "other" }, new Map()), false);
+    assert.equal(selectsPod(pdbWith("policy/v1"), { namespace: "other" }, new Map()), false);
   });
   it("reads the labels of pods, and whether they are terminating", () => {
     assert.deepEqual(
@@ -110,11 +110,11 @@ describe("parsing the output of the PDB probe", () => {
   it("reads the unfinished Jobs, if Jobs were queried", () => {
     const conditions = { done: "Complete True ", bad: "Failed True ", going: "Failed False ", held: "Suspended True " };
     const rows = Object.entries(conditions).map(([name, is]) => rowOf({ namespace: "demo", name, is }));
-    const asked = probed({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: rowsPart(...rows) });
-    assert.deepEqual(facts(budgetFacts(asked, [node])).jobs, new Set(["demo/going", "demo/held"]));
+    const output = probeOutput({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: rowsPart(...rows) });
+    assert.deepEqual(facts(parsePdbFacts(output, [node])).jobs, new Set(["demo/going", "demo/held"]));
     assert.equal(read().jobs, undefined);
-    const none = probed({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
-    assert.deepEqual(budgetFacts(none, [node]), { unknown: "jobs: Forbidden" });
+    const none = probeOutput({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
+    assert.deepEqual(parsePdbFacts(none, [node]), { unknown: "jobs: Forbidden" });
   });
   it("accepts empty lists of PDBs and pods", () =>
     assert.deepEqual(read(listOf(), "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
@@ -150,15 +150,15 @@ describe("invalid output makes the facts unknown", () => {
   ];
   for (const [what, stdout, expected] of cases)
     it(what, () => {
-      const found = budgetFacts(stdout, [node]);
+      const found = parsePdbFacts(stdout, [node]);
       assert.match("unknown" in found ? found.unknown : "it was understood", expected);
     });
   it("the pods of a queried node are missing", () =>
-    assert.deepEqual(budgetFacts(answer(), [node, other]), { unknown: `pods of ${other}: no answer` }));
+    assert.deepEqual(parsePdbFacts(answer(), [node, other]), { unknown: `pods of ${other}: no answer` }));
   it("the parser never throws", () =>
     fc.assert(
       fc.property(fc.json(), fc.string(), (budgets, pods) => {
-        budgetFacts(answer(`{\n"items": [${budgets}]\n}\n`, `row&${pods}\nend\n`), [node]);
+        parsePdbFacts(answer(`{\n"items": [${budgets}]\n}\n`, `row&${pods}\nend\n`), [node]);
       }),
     ));
 });
@@ -169,7 +169,7 @@ describe("the pods that a PDB selects", () => {
     ["tier", "front"],
   ]);
   /** @param rules each as `key operator value…` */
-  function of(matchLabels: object, rules: readonly string[]): Pdb {
+  function pdbWith(matchLabels: object, rules: readonly string[]): Pdb {
     const matchExpressions = rules
       .map((rule) => rule.split(" "))
       .map(([key, operator, ...values]) => ({ key, operator, values }));
@@ -200,17 +200,17 @@ describe("the pods that a PDB selects", () => {
   ];
   for (const [selector, requirements, expected] of cases)
     it(`${JSON.stringify(selector)} [${requirements.join(", ")}] ${expected ? "selects" : "does not select"} the pod`, () => {
-      assert.equal(selectsPod(of(selector, requirements), { namespace: "demo" }, labels), expected);
-      assert.equal(selectsPod(of(selector, requirements), { namespace: "other" }, labels), false);
+      assert.equal(selectsPod(pdbWith(selector, requirements), { namespace: "demo" }, labels), expected);
+      assert.equal(selectsPod(pdbWith(selector, requirements), { namespace: "other" }, labels), false);
     });
 });
 
 it("the probe queries every node, quotes its name, and only reads", () => {
-  const script = budgetProbe([node, "m'; reboot"]);
+  const script = pdbProbe([node, "m'; reboot"]);
   assert.match(script, /--field-selector 'spec\.nodeName=master-3\.example\.com' /);
   assert.match(script, /--field-selector 'spec\.nodeName=m'\\''; reboot' /);
   assert.doesNotMatch(script, /get jobs/);
-  assert.match(budgetProbe([node], true), /^checked jobs o get jobs --all-namespaces /m);
+  assert.match(pdbProbe([node], true), /^checked jobs o get jobs --all-namespaces /m);
   const verbs = [...script.matchAll(/^checked .* o (\w+) (?:pods|poddisruptionbudget) /gm)].map(([, verb]) => verb);
   assert.deepEqual(verbs, ["get", "get", "get"]);
 });

@@ -7,17 +7,17 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { kubernetes } from "../../../lab/kubernetes.ts";
 import {
   type PdbFacts,
-  budgetFacts,
-  budgetProbe,
+  parsePdbFacts,
+  pdbProbe,
   selectsPod,
 } from "../../../providers/cluster/api/disruption-budgets.ts";
 import { evictScript } from "../../../providers/cluster/api/drain-script.ts";
 import { beginDrainScript } from "../../resources/node-drain/begin-script.ts";
-import { PlayedHost } from "../../support/fake-host.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
 
 const node = "master-3.example.com";
-let host: PlayedHost;
-beforeEach(() => (host = new PlayedHost(["touch"])));
+let host: FakeShellHost;
+beforeEach(() => (host = new FakeShellHost(["touch"])));
 afterEach(() => host.remove());
 
 const kubectl = join(kubernetes()?.folder ?? "", "kubectl");
@@ -25,7 +25,7 @@ describe("the lab's kubectl", () => {
   let api: Server;
   /** The number of evictions that the PDB allows, and the pods that are still on the node. */
   let allowed = 0;
-  let left: string[] = [];
+  let remainingPods: string[] = [];
   const podOf = (name: string) => ({
     metadata: {
       name,
@@ -37,25 +37,25 @@ describe("the lab's kubectl", () => {
     spec: { nodeName: node, containers: [{ name: "c", image: "x" }] },
     status: { phase: "Running" },
   });
-  const budgetOf = (name: string, selector: object | undefined, status?: object) => ({
+  const pdbObject = (name: string, selector: object | undefined, status?: object) => ({
     metadata: { name, namespace: "demo" },
     spec: { minAvailable: 2, ...(selector && { selector }) },
     ...(status && { status }),
   });
   const budgets = () => [
-    budgetOf(
+    pdbObject(
       "web",
       { matchLabels: { app: "web" } },
       { currentHealthy: 2, desiredHealthy: 2, disruptionsAllowed: allowed, expectedPods: 2 },
     ),
-    budgetOf("odd", {
+    pdbObject("odd", {
       matchExpressions: [
         { key: "app", operator: "In", values: ["a|b\nc;,:= +%", "end"] },
         { key: "x", operator: "DoesNotExist" },
       ],
     }),
-    budgetOf("all", {}, { currentHealthy: 2, desiredHealthy: 1, disruptionsAllowed: 1, expectedPods: 2 }),
-    budgetOf("none", undefined),
+    pdbObject("all", {}, { currentHealthy: 2, desiredHealthy: 1, disruptionsAllowed: 1, expectedPods: 2 }),
+    pdbObject("none", undefined),
   ];
   const resources = (groupVersion: string, ...found: object[]) => ({
     kind: "APIResourceList",
@@ -88,11 +88,12 @@ describe("the lab's kubectl", () => {
           status(429, "Cannot evict pod as it would violate the pod's disruption budget.", "TooManyRequests"),
         ];
       allowed -= 1;
-      left = left.filter((name) => name !== evicted);
+      remainingPods = remainingPods.filter((name) => name !== evicted);
       return [201, status(201, "", "")];
     }
-    const [, asked] = /\/namespaces\/demo\/pods\/([^/]+)$/.exec(path) ?? [];
-    if (asked !== undefined && left.includes(asked)) return [200, { apiVersion: "v1", kind: "Pod", ...podOf(asked) }];
+    const [, podName] = /\/namespaces\/demo\/pods\/([^/]+)$/.exec(path) ?? [];
+    if (podName !== undefined && remainingPods.includes(podName))
+      return [200, { apiVersion: "v1", kind: "Pod", ...podOf(podName) }];
     const version = { groupVersion: "policy/v1", version: "v1" };
     const answers: Record<string, object> = {
       "/api": { kind: "APIVersions", versions: ["v1"] },
@@ -128,7 +129,7 @@ describe("the lab's kubectl", () => {
         metadata: { name: node },
         spec: { unschedulable: true },
       },
-      "/api/v1/pods": list("v1", "Pod", left.map(podOf)),
+      "/api/v1/pods": list("v1", "Pod", remainingPods.map(podOf)),
       "/apis/policy/v1/poddisruptionbudgets": list("policy/v1", "PodDisruptionBudget", budgets()),
     };
     return path in answers && (method === "GET" || method === "PATCH")
@@ -137,7 +138,7 @@ describe("the lab's kubectl", () => {
   }
 
   beforeEach(async () => {
-    [allowed, left] = [0, ["web-0", "web-1"]];
+    [allowed, remainingPods] = [0, ["web-0", "web-1"]];
     api = createServer((request, response) => {
       request.resume().once("end", () => {
         const [code, body] = answer(request.method ?? "", new URL(request.url ?? "", "http://x").pathname);
@@ -160,12 +161,12 @@ describe("the lab's kubectl", () => {
   afterEach(() => new Promise((resolve) => api.close(resolve)));
 
   const read = (stdout: string): PdbFacts => {
-    const found = budgetFacts(stdout, [node]);
+    const found = parsePdbFacts(stdout, [node]);
     return "unknown" in found ? assert.fail(found.unknown) : found;
   };
 
   it("lists PDBs and pod labels", async () => {
-    const { code, stdout } = await host.run(budgetProbe([node]));
+    const { code, stdout } = await host.run(pdbProbe([node]));
     assert.equal(code, 0);
     const { budgets: found, pods } = read(stdout);
     assert.deepEqual([...(pods.get(node)?.keys() ?? [])], ["demo/web-0", "demo/web-1"]);
@@ -188,20 +189,20 @@ describe("the lab's kubectl", () => {
   });
   it("reports the PDBs as unknown if the API is down", async () => {
     await new Promise((resolve) => api.close(resolve));
-    const found = budgetFacts((await host.run(budgetProbe([node]))).stdout, [node]);
+    const found = parsePdbFacts((await host.run(pdbProbe([node]))).stdout, [node]);
     assert.match("unknown" in found ? found.unknown : "", /^budgets: .*refused/);
   });
   it("drains a node", async () => {
     allowed = 2;
     const { code, stdout } = await beginDrainScript(host, evictScript(node, ["--ignore-daemonsets"], 10), "sh").ended;
     assert.equal(code, 0, stdout);
-    assert.deepEqual(left, []);
+    assert.deepEqual(remainingPods, []);
   });
   it("reports what blocks the drain, and exits with 1 after the timeout", async () => {
     allowed = 1;
     const { code, stdout } = await beginDrainScript(host, evictScript(node, ["--ignore-daemonsets"], 2), "sh").ended;
     assert.equal(code, 1);
-    assert.equal(left.length, 1);
+    assert.equal(remainingPods.length, 1);
     assert.match(
       stdout,
       /^error when evicting pods\/"web-\d" -n "demo" \(will retry after 5s\): Cannot evict pod as it would violate the pod's disruption budget\.$/m,

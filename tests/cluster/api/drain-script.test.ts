@@ -4,17 +4,17 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { deletionScript, evictScript } from "../../../providers/cluster/api/drain-script.ts";
+import { deletePodsScript, evictScript } from "../../../providers/cluster/api/drain-script.ts";
 import { beginDrainScript } from "../../resources/node-drain/begin-script.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 
 const node = "master-3.example.com";
-let host: PlayedHost;
-beforeEach(() => (host = new PlayedHost(["touch"])));
+let host: FakeShellHost;
+beforeEach(() => (host = new FakeShellHost(["touch"])));
 afterEach(() => host.remove());
 
-const until = async (holds: () => boolean): Promise<void> => {
-  for (let tries = 0; !holds(); tries++) {
+const until = async (condition: () => boolean): Promise<void> => {
+  for (let tries = 0; !condition(); tries++) {
     assert.ok(tries < 500, "it did not come to that");
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
@@ -72,18 +72,21 @@ for (const shell of shells)
 for (const shell of shells)
   describe(`the deletion of finished pods under ${shell}`, () => {
     const pods = ["a", "b", "c", "d"].map((name) => ({ name, uid: `u-${name}` }));
-    const answering = (now: string, exit = 0) =>
-      host.fake("oc", `case "$*" in *" get "*) printf %s '${now}'; echo no >&2; exit ${exit} ;; *) echo "$*" ;; esac`);
-    const run = () => beginDrainScript(host, deletionScript(node, "demo", pods), shell).ended;
+    const fakePodList = (output: string, exit = 0) =>
+      host.fake(
+        "oc",
+        `case "$*" in *" get "*) printf %s '${output}'; echo no >&2; exit ${exit} ;; *) echo "$*" ;; esac`,
+      );
+    const run = () => beginDrainScript(host, deletePodsScript(node, "demo", pods), shell).ended;
 
     it("deletes only the pods that have finished and have the same UID", async () => {
-      answering("a/u-a/Succeeded b/u-b/Failed c/u-c/Running d/u-new/Failed e/u-e/Failed ");
+      fakePodList("a/u-a/Succeeded b/u-b/Failed c/u-c/Running d/u-new/Failed e/u-e/Failed ");
       assert.deepEqual(await run(), { code: 0, stdout: "no\ndelete pod a b -n demo --ignore-not-found\n" });
     });
     it("deletes nothing if the pods are gone or the query fails", async () => {
-      answering("aa/u-a/Succeeded ");
+      fakePodList("aa/u-a/Succeeded ");
       assert.deepEqual(await run(), { code: 0, stdout: "no\n" });
-      answering("a/u-a/Succeeded ", 1);
+      fakePodList("a/u-a/Succeeded ", 1);
       assert.deepEqual(await run(), { code: 1, stdout: "no\n" });
     });
     it("queries only the pods of that node in that namespace", async () => {

@@ -1,15 +1,15 @@
 /** Finding the leader of the controllers, in every format in which clusters store it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { leaseHolders, describeRemainingLeader, leasesFrom } from "../../../providers/cluster/api/leases.ts";
+import { leaseHolders, describeRemainingLeader, parseLeases } from "../../../providers/cluster/api/leases.ts";
 import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import { leaderRowOf, leasesPart, rowOf, rowsPart } from "../../support/oc-output.ts";
-import { type Given, probed } from "../../support/world.ts";
+import { type FakePart, probeOutput } from "../../support/world.ts";
 
 const [openshift, manager, scheduler] = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 const uuid = "5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0";
-const holders = (rows: readonly string[], leases: Given = leasesPart({})) =>
-  leasesFrom(parseFramedOutput(probed({ leaders: rowsPart(...rows), leases })));
+const holders = (rows: readonly string[], leases: FakePart = leasesPart({})) =>
+  parseLeases(parseFramedOutput(probeOutput({ leaders: rowsPart(...rows), leases })));
 
 describe("the holder of a lease", () => {
   const cases: [what: string, identity: string, host: string][] = [

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { leasesProbe } from "../../../providers/cluster/api/probe.ts";
-import { proofProbe } from "../../../providers/cluster/api/progress.ts";
-import { PlayedHost } from "../../support/fake-host.ts";
+import { verificationProbe } from "../../../providers/cluster/api/progress.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
 
-const host = new PlayedHost(["mkdir", "mktemp"]);
+const host = new FakeShellHost(["mkdir", "mktemp"]);
 after(() => host.remove());
 
 /** Runs the script and returns its calls of `oc`. The fake `oc` caches the list of API groups, as the real one does. */
@@ -19,7 +19,7 @@ mkdir -p "$cache"; echo '{"groups":[{"name":"${group}"}]}' >"$cache/servergroups
   return host.read("calls");
 }
 
-for (const [name, script] of Object.entries({ leases: leasesProbe(), proof: proofProbe() }))
+for (const [name, script] of Object.entries({ leases: leasesProbe(), proof: verificationProbe() }))
   it(`the ${name} probe queries Lease objects only if the cluster has that API, which 3.11 lacks`, async () => {
     assert.match(await ocCalls(script, "coordination.k8s.io"), /get leases -n kube-system/);
     const calls = await ocCalls(script, "apps");

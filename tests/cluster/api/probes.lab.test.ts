@@ -1,17 +1,17 @@
 /** Runs the cluster's probes with the lab's kubectl against a fake API, to verify their templates and schemas. */
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import { budgetFacts, budgetProbe } from "../../../providers/cluster/api/disruption-budgets.ts";
+import { parsePdbFacts, pdbProbe } from "../../../providers/cluster/api/disruption-budgets.ts";
 import { egressProbe, parseEgress } from "../../../providers/cluster/api/egress.ts";
-import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { clusterProbe } from "../../../providers/cluster/api/probe.ts";
-import { proofFacts, proofProbe } from "../../../providers/cluster/api/progress.ts";
+import { parseVerificationFacts, verificationProbe } from "../../../providers/cluster/api/progress.ts";
 import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
-import { PlayedHost } from "../../support/fake-host.ts";
-import { printedProbe } from "../../support/world.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
+import { decodeProbeOutput } from "../../support/world.ts";
 import { canarySecret, clusterObjects, heartbeatTime, leaseObjects, renewTime } from "./cluster-objects.ts";
 
-const host = new PlayedHost(["mktemp"]);
+const host = new FakeShellHost(["mktemp"]);
 after(() => host.remove());
 
 /** Every call of `oc` also prints a warning before and after its output. */
@@ -19,7 +19,7 @@ const run = (script: string, objects = clusterObjects, options: FakeApiOptions =
   withFakeApi(objects, options, async (url) => {
     host.fake("oc", `echo "Warning: a" >&2; (${kubectlScript(url)}); code=$?; echo "Warning: b" >&2; exit $code`);
     const { stdout } = await host.run(script);
-    assert.ok(!printedProbe(stdout).includes(canarySecret), "a secret has left the host");
+    assert.ok(!decodeProbeOutput(stdout).includes(canarySecret), "a secret has left the host");
     return stdout;
   });
 
@@ -28,7 +28,7 @@ const pod = { namespace: "demo", owner: "", controller: "", mirror: false, local
 
 for (const hosts of [few, many])
   it(`reads the Nodes, the endpoints, the leaders and the pods of ${hosts.length} hosts`, async () => {
-    const { pods, ...facts } = clusterFacts(await run(clusterProbe(hosts)));
+    const { pods, ...facts } = parseClusterFacts(await run(clusterProbe(hosts)));
     assert.deepEqual(facts, {
       nodes: [
         {
@@ -72,7 +72,7 @@ for (const hosts of [few, many])
 
 for (const hosts of [few, many])
   it(`reads the PDBs, the Jobs and the pod labels of ${hosts.length} hosts`, async () => {
-    const facts = budgetFacts(await run(budgetProbe(hosts, true)), hosts);
+    const facts = parsePdbFacts(await run(pdbProbe(hosts, true)), hosts);
     if ("unknown" in facts) assert.fail(facts.unknown);
     const labels = new Map([["app", "web"]]);
     assert.deepEqual(
@@ -97,7 +97,7 @@ for (const hosts of [few, many])
 
 it("reads heartbeats and Pending pods", async () => {
   const pending = { namespace: "demo", owner: "", controller: "", placed: false };
-  assert.deepEqual(proofFacts(await run(proofProbe())), {
+  assert.deepEqual(parseVerificationFacts(await run(verificationProbe())), {
     nodes: [
       { name: "m1", ready: true, heard: Date.parse(heartbeatTime), message: "a|b & c=d" },
       { name: "n1", ready: false, heard: 0, message: "" },
@@ -116,7 +116,9 @@ it("reads heartbeats and Pending pods", async () => {
 });
 
 it("reads Lease objects, if the cluster has that API", async () => {
-  const { nodes, leases } = proofFacts(await run(proofProbe(), [...clusterObjects, ...leaseObjects]));
+  const { nodes, leases } = parseVerificationFacts(
+    await run(verificationProbe(), [...clusterObjects, ...leaseObjects]),
+  );
   assert.equal(nodes[0]?.heard, Date.parse(renewTime));
   assert.deepEqual(leases["kube-scheduler"], { holder: "m3", renewed: renewTime });
 });
@@ -132,7 +134,9 @@ it("reads egress IPs", async () => {
 });
 
 it("reports only the messages of a query that fails", async () => {
-  const { nodes, unknown } = clusterFacts(await run(clusterProbe([]), clusterObjects, { failing: "/api/v1/nodes" }));
+  const { nodes, unknown } = parseClusterFacts(
+    await run(clusterProbe([]), clusterObjects, { failing: "/api/v1/nodes" }),
+  );
   assert.deepEqual(nodes, []);
   assert.match(unknown.join("\n"), /^nodes: Error from server.*denied \/ Warning: b$/);
 });

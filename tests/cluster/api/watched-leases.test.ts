@@ -9,7 +9,7 @@ import {
 } from "../../../providers/cluster/api/leases.ts";
 
 const [manager, scheduler] = ["kube-controller-manager", "kube-scheduler"];
-const by = (holder: string, renewed: string) => ({ holder, renewed });
+const renewal = (holder: string, renewed: string) => ({ holder, renewed });
 
 /** Returns the problems that are reported after these query results, which arrive two seconds apart. */
 function watchThrough(...answers: readonly Renewals[]): string[] {
@@ -23,35 +23,38 @@ describe("a lease counts as renewed", () => {
     for (const year of ["1999", "2999"])
       assert.deepEqual(
         watchThrough(
-          { [manager]: by("m1", `${year}-01-01T00:00:00Z`) },
-          { [manager]: by("m1", `${year}-01-01T00:00:02Z`) },
+          { [manager]: renewal("m1", `${year}-01-01T00:00:00Z`) },
+          { [manager]: renewal("m1", `${year}-01-01T00:00:02Z`) },
         ),
         [],
       );
   });
   it("only after a second query, however recent its renewal time is", () =>
-    assert.deepEqual(watchThrough({ [manager]: by("m1", "2026-01-01T00:00:00Z") }), [
+    assert.deepEqual(watchThrough({ [manager]: renewal("m1", "2026-01-01T00:00:00Z") }), [
       "the lease kube-controller-manager is with m1, which did not renew it for 0 s",
     ]));
   it("for 10 s after the last change, and no longer", () => {
-    const [old, last] = [{ [manager]: by("m1", "a") }, { [manager]: by("m1", "b") }];
+    const [old, last] = [{ [manager]: renewal("m1", "a") }, { [manager]: renewal("m1", "b") }];
     assert.deepEqual(watchThrough(old, last, last, last, last, last, last), []);
     assert.deepEqual(watchThrough(old, last, last, last, last, last, last, last), [
       "the lease kube-controller-manager is with m1, which did not renew it for 12 s",
     ]);
   });
   it("if its holder has changed", () =>
-    assert.deepEqual(watchThrough({ [manager]: by("m1", "a") }, { [manager]: by("m2", "b") }), []));
+    assert.deepEqual(watchThrough({ [manager]: renewal("m1", "a") }, { [manager]: renewal("m2", "b") }), []));
 });
 
 describe("a missing lease", () => {
   it("is reported if it existed before, even while the other leases are renewed", () =>
     assert.deepEqual(
-      watchThrough({ [manager]: by("m1", "a"), [scheduler]: by("m1", "a") }, { [manager]: by("m1", "b") }),
+      watchThrough(
+        { [manager]: renewal("m1", "a"), [scheduler]: renewal("m1", "a") },
+        { [manager]: renewal("m1", "b") },
+      ),
       ["nobody holds the lease kube-scheduler"],
     ));
   it("is reported as unknown if no query succeeded, but one failed query in between is ignored", () => {
     assert.deepEqual(watchThrough({}), ["who leads the controllers cannot be asked"]);
-    assert.deepEqual(watchThrough({ [manager]: by("m1", "a") }, {}, { [manager]: by("m1", "b") }), []);
+    assert.deepEqual(watchThrough({ [manager]: renewal("m1", "a") }, {}, { [manager]: renewal("m1", "b") }), []);
   });
 });

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
-import { type ManifestEntry, authorityPlaces } from "../../../providers/cluster/archive/archived-ca.ts";
+import { type ManifestEntry, findArchivedCas } from "../../../providers/cluster/archive/archived-ca.ts";
 import { sha256OfText } from "../../support/world.ts";
 
-const file = (path: string, text = path, over: Partial<ManifestEntry> = {}): ManifestEntry => ({
+const file = (path: string, text = path, overrides: Partial<ManifestEntry> = {}): ManifestEntry => ({
   path,
   type: "file",
   size: text.length,
   sha256: sha256OfText(text),
-  ...over,
+  ...overrides,
 });
 const folder = (path: string): ManifestEntry => ({ path, type: "folder", size: 0 });
 const link = (path: string, target: string, type: ManifestEntry["type"] = "link"): ManifestEntry => ({
@@ -30,37 +30,40 @@ const tree = (root: string): ManifestEntry[] => [
 ];
 const digestOf = (...lines: [text: string, path: string][]): string =>
   sha256OfText(lines.map(([text, path]) => `${sha256OfText(text)}  ${path}\n`).join(""));
-const plain = digestOf(
+const expectedDigest = digestOf(
   ["certificate", "ca/ca.crt"],
   ["key", "ca/ca.key"],
   ["0A\n", "ca/serial"],
   ["server", "generated_certs/m-1/server.key"],
 );
 const serials = { "etc/etcd/ca/serial": "0A\n", "etc/origin/master/etc/etcd/ca/serial": "0B" };
-const only = (entries: ManifestEntry[]) => {
-  const [place, ...more] = authorityPlaces(entries, serials);
-  assert.ok(place !== undefined && more.length === 0);
-  return place;
+const singleCa = (entries: ManifestEntry[]) => {
+  const [ca, ...more] = findArchivedCas(entries, serials);
+  assert.ok(ca !== undefined && more.length === 0);
+  return ca;
 };
 
 describe("finding CAs in an archive's manifest", () => {
   it("finds nothing if there is no serial file", () =>
-    assert.deepEqual(authorityPlaces([file("etc/etcd/ca.crt"), folder("etc/etcd/ca")], serials), []));
+    assert.deepEqual(findArchivedCas([file("etc/etcd/ca.crt"), folder("etc/etcd/ca")], serials), []));
   it("finds etcd's CA in both locations, with the same digest as on the host", () => {
-    assert.deepEqual(only(tree("etc/etcd")), {
+    assert.deepEqual(singleCa(tree("etc/etcd")), {
       path: "/etc/etcd/ca/serial",
       serial: "0A",
       certificate: [sha256OfText("certificate")],
       key: true,
-      digest: plain,
+      digest: expectedDigest,
       members: ["etc/etcd/ca", "etc/etcd/generated_certs"],
     });
-    const slip = only(tree("etc/origin/master/etc/etcd"));
-    assert.deepEqual([slip.serial, slip.digest, slip.path], ["0B", plain, "/etc/origin/master/etc/etcd/ca/serial"]);
+    const nested = singleCa(tree("etc/origin/master/etc/etcd"));
+    assert.deepEqual(
+      [nested.serial, nested.digest, nested.path],
+      ["0B", expectedDigest, "/etc/origin/master/etc/etcd/ca/serial"],
+    );
   });
   it("uses the hash of the serial file as the digest of OpenShift's CA", () =>
     assert.deepEqual(
-      authorityPlaces(
+      findArchivedCas(
         [
           file("etc/origin/master/ca.serial.txt", "1F"),
           file("etc/origin/master/ca.crt", "c"),
@@ -80,19 +83,19 @@ describe("finding CAs in an archive's manifest", () => {
       ],
     ));
   it("extracts only ca if there is no generated_certs", () => {
-    const { members, digest } = only(tree("etc/etcd").filter(({ path }) => !path.includes("generated_certs")));
+    const { members, digest } = singleCa(tree("etc/etcd").filter(({ path }) => !path.includes("generated_certs")));
     assert.deepEqual(members, ["etc/etcd/ca"]);
     assert.equal(digest, digestOf(["certificate", "ca/ca.crt"], ["key", "ca/ca.key"], ["0A\n", "ca/serial"]));
   });
   it("reports a missing serial, a missing key and an empty key", () => {
-    assert.equal(authorityPlaces(tree("etc/etcd"), {})[0]?.serial, "");
-    assert.equal(only(tree("etc/etcd").filter(({ path }) => !path.endsWith("ca.key"))).key, false);
-    assert.equal(only([...tree("etc/etcd"), file("etc/etcd/ca/ca.key", "")]).key, false);
+    assert.equal(findArchivedCas(tree("etc/etcd"), {})[0]?.serial, "");
+    assert.equal(singleCa(tree("etc/etcd").filter(({ path }) => !path.endsWith("ca.key"))).key, false);
+    assert.equal(singleCa([...tree("etc/etcd"), file("etc/etcd/ca/ca.key", "")]).key, false);
   });
 
   it("hashes a hard link like its target, whichever of the two was archived first", () => {
     const linked = [...tree("etc/etcd"), link("etc/etcd/generated_certs/m-1/ca.crt", "etc/etcd/ca/ca.crt")];
-    const turned = [
+    const reversed = [
       ...tree("etc/etcd").filter(({ path }) => path !== "etc/etcd/ca/ca.crt"),
       file("etc/etcd/generated_certs/m-1/ca.crt", "certificate"),
       link("etc/etcd/ca/ca.crt", "etc/etcd/generated_certs/m-1/ca.crt"),
@@ -104,36 +107,36 @@ describe("finding CAs in an archive's manifest", () => {
       ["certificate", "generated_certs/m-1/ca.crt"],
       ["server", "generated_certs/m-1/server.key"],
     );
-    for (const entries of [linked, turned]) {
-      const { digest, certificate, members } = only(entries);
+    for (const entries of [linked, reversed]) {
+      const { digest, certificate, members } = singleCa(entries);
       assert.deepEqual([digest, certificate], [wanted, [sha256OfText("certificate")]]);
       assert.deepEqual(members, ["etc/etcd/ca", "etc/etcd/generated_certs"]);
     }
   });
   it("also extracts the target of a hard link that points outside the CA", () => {
     const entries = [...tree("etc/etcd"), link("etc/etcd/generated_certs/ca.crt", "etc/etcd/ca.crt")];
-    assert.deepEqual(only(entries).members, ["etc/etcd/ca", "etc/etcd/generated_certs", "etc/etcd/ca.crt"]);
-    assert.match(only(entries).digest, /^[0-9a-f]{64}$/);
+    assert.deepEqual(singleCa(entries).members, ["etc/etcd/ca", "etc/etcd/generated_certs", "etc/etcd/ca.crt"]);
+    assert.match(singleCa(entries).digest, /^[0-9a-f]{64}$/);
   });
   it("has no digest if a file name is not valid UTF-8", () =>
-    assert.equal(only([...tree("etc/etcd"), file("etc/etcd/ca/\uFFFD")]).digest, ""));
+    assert.equal(singleCa([...tree("etc/etcd"), file("etc/etcd/ca/\uFFFD")]).digest, ""));
   it("has no digest for a broken hard link, a link to itself, or a file without a hash", () => {
-    for (const odd of [
+    for (const invalid of [
       link("etc/etcd/ca/x", "etc/gone"),
       link("etc/etcd/ca/x", "etc/etcd/ca/x"),
       { ...file("etc/etcd/ca/x"), sha256: undefined },
       file("etc/etcd/ca/x", "x", { sha256: "0".repeat(63) }),
     ])
-      assert.equal(only([...tree("etc/etcd"), odd]).digest, "", odd.target);
+      assert.equal(singleCa([...tree("etc/etcd"), invalid]).digest, "", invalid.target);
   });
   it("reports symbolic links and devices inside the CA, and ignores those outside it", () => {
     for (const type of ["symlink", "other"] as const) {
-      assert.equal(only([...tree("etc/etcd"), link("etc/etcd/ca/x", "serial", type)]).digest, "links");
-      assert.equal(only([...tree("etc/etcd"), link("etc/etcd/x", "serial", type)]).digest, plain);
+      assert.equal(singleCa([...tree("etc/etcd"), link("etc/etcd/ca/x", "serial", type)]).digest, "links");
+      assert.equal(singleCa([...tree("etc/etcd"), link("etc/etcd/x", "serial", type)]).digest, expectedDigest);
     }
   });
   it("reports a CA that is too large", () =>
-    assert.equal(only([...tree("etc/etcd"), file("etc/etcd/ca/x", "x", { size: 2 ** 26 })]).digest, "large"));
+    assert.equal(singleCa([...tree("etc/etcd"), file("etc/etcd/ca/x", "x", { size: 2 ** 26 })]).digest, "large"));
   it("sorts names by bytes, as sort does in the C locale, not by UTF-16", () => {
     const names = ["\u{1F600}", "\uFFFC", "Z", "a", "_", " ", "ca-x"];
     const entries = names.map((name) => file(`etc/etcd/ca/${name}`, name));
@@ -147,6 +150,6 @@ describe("finding CAs in an archive's manifest", () => {
       ["server", "generated_certs/m-1/server.key"] as const,
     ].toSorted((a, b) => Buffer.compare(Buffer.from(a[1]), Buffer.from(b[1]))))
       hash.update(`${sha256OfText(text)}  ${path}\n`);
-    assert.equal(only([...tree("etc/etcd"), ...entries]).digest, hash.digest("hex"));
+    assert.equal(singleCa([...tree("etc/etcd"), ...entries]).digest, hash.digest("hex"));
   });
 });

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { parseCounted, parsePrepared, parseSizeAndHash } from "../../../providers/cluster/archive/script.ts";
-import { type BackupRun, backupPlace, namePattern } from "../../../providers/formats/backup-names.ts";
+import { parseArchiveCounts, parsePrepared, parseSizeAndHash } from "../../../providers/cluster/archive/script.ts";
+import { type BackupRun, backupLocation, backupNamePattern } from "../../../providers/formats/backup-names.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 
 const run: BackupRun = { directory: "/backup", run: "r-1", date: "20261123" };
 
 describe("backup file names", () => {
   test("contain the host, the date and the run, in a folder for the host", () => {
-    assert.deepEqual(backupPlace("master", "master-1.example.com", run), {
+    assert.deepEqual(backupLocation("master", "master-1.example.com", run), {
       folder: "/backup/master-1.example.com",
       file: "master-1.example.com-20261123-r-1.tar.gz",
       path: "/backup/master-1.example.com/master-1.example.com-20261123-r-1.tar.gz",
@@ -16,16 +16,16 @@ describe("backup file names", () => {
       work: "/backup/master-1.example.com/master-1.example.com-20261123-r-1.work",
       stamp: "20261123-r-1",
     });
-    assert.equal(backupPlace("master", "m", run, "tar").file, "m-20261123-r-1.tar");
-    assert.equal(backupPlace("etcd-config", "m", run).file, "etcd-config-m-20261123-r-1.tar.gz");
+    assert.equal(backupLocation("master", "m", run, "tar").file, "m-20261123-r-1.tar");
+    assert.equal(backupLocation("etcd-config", "m", run).file, "etcd-config-m-20261123-r-1.tar.gz");
     assert.equal(
-      backupPlace("etcd-snapshot", "m", { ...run, directory: "/b/" }).path,
+      backupLocation("etcd-snapshot", "m", { ...run, directory: "/b/" }).path,
       "/b/m/etcd-snapshot-m-20261123-r-1.db",
     );
-    assert.equal(backupPlace("etcd-v2", "m", run).file, "etcd-v2-m-20261123-r-1.tar.gz");
+    assert.equal(backupLocation("etcd-v2", "m", run).file, "etcd-v2-m-20261123-r-1.tar.gz");
   });
 
-  const wrong: [string, string, Partial<BackupRun>][] = [
+  const invalidCases: [string, string, Partial<BackupRun>][] = [
     ["a host name that leaves the folder", "../etc/passwd", {}],
     ["a host name that is an option", "-rf", {}],
     ["no host name", "", {}],
@@ -37,20 +37,20 @@ describe("backup file names", () => {
     ["a folder that climbs", "m", { directory: "/backup/../etc" }],
     ["a folder with a newline", "m", { directory: "/a\nb" }],
   ];
-  for (const [what, host, part] of wrong)
-    test(`${what} is refused`, () => assert.throws(() => backupPlace("master", host, { ...run, ...part }), Refusal));
+  for (const [what, host, part] of invalidCases)
+    test(`${what} is refused`, () => assert.throws(() => backupLocation("master", host, { ...run, ...part }), Refusal));
 });
 
 describe("recognizing this program's backups by name", () => {
-  const isOurs = (kind: Parameters<typeof namePattern>[0], file: string) =>
-    new RegExp(`^(?:${namePattern(kind, "m1.example.com")})$`).test(file);
+  const isBackupName = (kind: Parameters<typeof backupNamePattern>[0], file: string) =>
+    new RegExp(`^(?:${backupNamePattern(kind, "m1.example.com")})$`).test(file);
   const name = "m1.example.com-20261123-213301-0a1b2c";
 
   test("matches the files that a run creates, separately for each kind", () => {
-    assert.ok(isOurs("master", `${name}.tar.gz`) && isOurs("master", `${name}.tar`));
-    assert.ok(isOurs("etcd-config", `etcd-config-${name}.tar.gz`));
-    assert.ok(isOurs("etcd-snapshot", `etcd-snapshot-${name}.db`));
-    assert.ok(isOurs("etcd-v2", `etcd-v2-${name}.tar.gz`));
+    assert.ok(isBackupName("master", `${name}.tar.gz`) && isBackupName("master", `${name}.tar`));
+    assert.ok(isBackupName("etcd-config", `etcd-config-${name}.tar.gz`));
+    assert.ok(isBackupName("etcd-snapshot", `etcd-snapshot-${name}.db`));
+    assert.ok(isBackupName("etcd-v2", `etcd-v2-${name}.tar.gz`));
   });
 
   const others: [string, string][] = [
@@ -62,7 +62,7 @@ describe("recognizing this program's backups by name", () => {
     ["a manifest", `${name}.tar.gz.json`],
     ["a copy", `${name}.tar.gz~`],
   ];
-  for (const [what, file] of others) test(`does not match ${what}`, () => assert.ok(!isOurs("master", file)));
+  for (const [what, file] of others) test(`does not match ${what}`, () => assert.ok(!isBackupName("master", file)));
 });
 
 describe("the output of the backup scripts", () => {
@@ -82,7 +82,11 @@ describe("the output of the backup scripts", () => {
       absent: ["/etc/cni", "/etc/etcd/ca"],
       paths: ["/etc/origin"],
     });
-    assert.deepEqual(parseCounted(counted), { entries: 3, files: 2, notes: ["tar: etc/\\x1b[31m: socket ignored"] });
+    assert.deepEqual(parseArchiveCounts(counted), {
+      entries: 3,
+      files: 2,
+      notes: ["tar: etc/\\x1b[31m: socket ignored"],
+    });
     assert.deepEqual(parseSizeAndHash(`bytes 512\nsha256 ${sha256}\n`), { bytes: 512, sha256 });
   });
 
@@ -92,7 +96,7 @@ describe("the output of the backup scripts", () => {
     });
   for (const word of ["entries", "files"])
     test(`is refused after archiving if it lacks ${word}`, () => {
-      assert.throws(() => parseCounted(counted.replace(`${word} `, `${word}: `)), Refusal);
+      assert.throws(() => parseArchiveCounts(counted.replace(`${word} `, `${word}: `)), Refusal);
     });
   for (const word of ["bytes", "sha256"])
     test(`is refused before the download if it lacks ${word}`, () => {

@@ -13,7 +13,7 @@ import {
   privateKeyText,
   stockKubeconfig,
 } from "../../resources/retirement-report/credential-tree.ts";
-import { real, shells } from "../../support/fake-host.ts";
+import { findTool, shells } from "../../support/fake-host.ts";
 
 const passwd = `root:x:0:0:root:/root:/bin/bash
 operator:x:11:0:operator:/root:/sbin/nologin
@@ -30,7 +30,7 @@ afterEach(() => tree.remove());
 
 const verdicts = ({ found }: CredentialFacts): Record<string, string> =>
   Object.fromEntries(found.map(({ path, handling, reason }) => [path, reason ?? handling]));
-const each = (paths: readonly string[], value: string) => Object.fromEntries(paths.map((path) => [path, value]));
+const withValue = (paths: readonly string[], value: string) => Object.fromEntries(paths.map((path) => [path, value]));
 const inMaster = (names: string): string[] => names.split(" ").map((name) => `/etc/origin/master/${name}`);
 
 describe("the credential table", () => {
@@ -44,17 +44,17 @@ describe("the credential table", () => {
       const folders = ["/etc/origin/logging", "/etc/etcd/ca.before-120000-abcdef", ...inMaster("named_certificates")];
       const kubeconfigs = ["/root/.kube/config", ops, `${ops}.bak`, dev];
       tree.put({
-        ...each(files, "LABCANARY"),
-        ...each(
+        ...withValue(files, "LABCANARY"),
+        ...withValue(
           [...folders, "/var/lib/etcd"].map((folder) => `${folder}/its_key`),
           privateKeyText,
         ),
-        ...each(kubeconfigs, stockKubeconfig),
+        ...withValue(kubeconfigs, stockKubeconfig),
         "/home/ops/.ssh/id_rsa": privateKeyText,
       });
       const facts = await tree.list({ shell });
       assert.deepEqual(verdicts(facts), {
-        ...each([...files, ...folders, ...kubeconfigs], "destroy"),
+        ...withValue([...files, ...folders, ...kubeconfigs], "destroy"),
         "/home/ops/.ssh/id_rsa": "it may open hosts outside this cluster",
         "/var/lib/etcd": "wipe",
       });
@@ -78,9 +78,9 @@ describe("the credential table", () => {
 
   it("includes only the relevant entries for a node and for an etcd host", async () => {
     const [node, etcd] = ["/etc/origin/node/odd_key", "/etc/etcd/odd_key"];
-    tree.put({ [ops]: stockKubeconfig, ...each([node, etcd], privateKeyText) });
-    assert.deepEqual(verdicts(await tree.list({ as: "node" })), each([ops, node], "destroy"));
-    assert.deepEqual(verdicts(await tree.list({ as: "etcd" })), each([etcd], "destroy"));
+    tree.put({ [ops]: stockKubeconfig, ...withValue([node, etcd], privateKeyText) });
+    assert.deepEqual(verdicts(await tree.list({ as: "node" })), withValue([ops, node], "destroy"));
+    assert.deepEqual(verdicts(await tree.list({ as: "etcd" })), withValue([etcd], "destroy"));
   });
 });
 
@@ -124,7 +124,7 @@ describe("a user's kubeconfig", () => {
     symlinkSync("../opt/a", tree.path("/root/.kube"));
     const facts = await tree.list();
     assert.deepEqual(verdicts(facts), {
-      ...each(["/root/.kube/config", dev], "it is reached through a symbolic link"),
+      ...withValue(["/root/.kube/config", dev], "it is reached through a symbolic link"),
       [ops]: "it has another hard link, which may be somebody else's file",
     });
     assert.deepEqual(shredCommands(facts.found), []);
@@ -161,17 +161,17 @@ describe("network mounts", () => {
       const shared = ["/etc/origin/master/named_certificates", "/etc/origin/logging/shared", "/backup/master-3"];
       tree.put({
         "/proc/mounts": `${localMounts}${lines.join("")}systemd-1 /tmp autofs rw 0 0\ntmpfs /tmp tmpfs rw 0 0\n`,
-        ...each([ops, dev], stockKubeconfig),
-        ...each(
+        ...withValue([ops, dev], stockKubeconfig),
+        ...withValue(
           [...shared, "/tmp/a/shared", "/tmp/a", "/etc/origin/logging"].map((folder) => `${folder}/a.key`),
           privateKeyText,
         ),
       });
       for (const tool of ["find", "stat", "head", "readlink"])
-        tree.fake(tool, `echo "$*" >>"$HERE/touched"; exec ${real(tool) ?? ""} "$@"`);
+        tree.fake(tool, `echo "$*" >>"$HERE/touched"; exec ${findTool(tool) ?? ""} "$@"`);
       const facts = await tree.list({ shell });
       assert.deepEqual(verdicts(facts), {
-        ...each(
+        ...withValue(
           [...shared, "/home/ops", "/srv/józef's home"],
           "it is on a network or shared file system, and was not checked",
         ),
@@ -198,15 +198,15 @@ describe("the content search", () => {
       "/etc/origin/openshift.local.volumes/pods/a/tls.key",
     ];
     tree.put({
-      ...each([...unrelated, "/etc/origin/broker/client_key", "/home/gone/shop.pem"], privateKeyText),
-      ...each(["/etc/origin/copy", "/tmp/ansible-1/admin"], stockKubeconfig),
+      ...withValue([...unrelated, "/etc/origin/broker/client_key", "/home/gone/shop.pem"], privateKeyText),
+      ...withValue(["/etc/origin/copy", "/tmp/ansible-1/admin"], stockKubeconfig),
       "/etc/origin/both": kubeconfigText(["a", ownAuthority], ["b", otherAuthority]),
       "/etc/origin/node/pods/disabled/etcd.yaml": privateKeyText,
       "/tmp/other": kubeconfigText(["b", otherAuthority]),
       "/tmp/logged-out": stockKubeconfig.replace(/token.*/, "{}"),
     });
     assert.deepEqual(verdicts(await tree.list()), {
-      ...each(["/etc/origin/broker/client_key", "/etc/origin/copy"], "destroy"),
+      ...withValue(["/etc/origin/broker/client_key", "/etc/origin/copy"], "destroy"),
       "/etc/origin/both": "it also has entries for another cluster",
       "/etc/origin/node/pods/disabled/etcd.yaml": "a return needs the manifests of the static pods",
       "/home/gone/shop.pem": "it is not known what the key opens",

@@ -7,21 +7,21 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { type ArchivedFiles, archivedFilesOf } from "../../../providers/cluster/drill/archived-files.ts";
 import {
-  masterBootOf,
-  memberBootOf,
-  networkOfBoot,
+  readMasterBoot,
+  readMemberBoot,
+  planSandboxNetwork,
   urlOfMember,
 } from "../../../providers/cluster/drill/boot-settings.ts";
-import { requireAuthorities, requireSnapshotOf } from "../../../providers/cluster/drill/certificates.ts";
+import { requireMatchingCas, requireSameCluster } from "../../../providers/cluster/drill/certificates.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
-import { newAuthority } from "../../backup/drill/spoil.ts";
+import { newCaShell } from "../../backup/drill/spoil.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "boot-settings-"));
 after(() => rmSync(folder, { recursive: true }));
 const signed = (name: string, by: string, extension = "basicConstraints=CA:FALSE"): string =>
-  `${newAuthority(name, name)} -days 30 -CA ${by}.crt -CAkey ${by}.key -addext ${extension}`;
+  `${newCaShell(name, name)} -days 30 -CA ${by}.crt -CAkey ${by}.key -addext ${extension}`;
 const certificates = [
-  ...["ca", "etcd-ca", "stranger"].map((name) => newAuthority(name, name)),
+  ...["ca", "etcd-ca", "stranger"].map((name) => newCaShell(name, name)),
   signed("between", "ca", "basicConstraints=CA:TRUE"),
   ...[signed("admin", "ca"), signed("server", "ca"), signed("deep", "between"), signed("client", "etcd-ca")],
   signed("member", "etcd-ca", "subjectAltName=DNS:alias.example.com"),
@@ -57,11 +57,11 @@ ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.crt
 `;
 
 type Texts = Readonly<Record<string, string>>;
-const filesBelow = (host: string, place: string, texts: Texts): ArchivedFiles =>
+const archivedUnder = (host: string, place: string, texts: Texts): ArchivedFiles =>
   archivedFilesOf(host, [], new Map(Object.entries(texts).map(([name, text]) => [`${place}/${name}`, text])));
 const masterWith = (texts: Texts = {}) =>
-  masterBootOf(
-    filesBelow("master-0", "etc/origin/master", {
+  readMasterBoot(
+    archivedUnder("master-0", "etc/origin/master", {
       "master-config.yaml": archivedConfig,
       "openshift-master.kubeconfig": kubeconfig("https://master-0.example.com"),
       "admin.kubeconfig": kubeconfig("https://lb.example.com"),
@@ -71,8 +71,8 @@ const masterWith = (texts: Texts = {}) =>
     }),
   );
 const memberWith = (texts: Texts = {}) =>
-  memberBootOf(
-    filesBelow("etcd-1", "etc/etcd", {
+  readMemberBoot(
+    archivedUnder("etcd-1", "etc/etcd", {
       "etcd.conf": etcdConf,
       "server.crt": pem("member.crt"),
       "ca.crt": pem("etcd-ca.crt"),
@@ -83,7 +83,7 @@ const memberWith = (texts: Texts = {}) =>
 
 describe("names and addresses", () => {
   const networkOf = (master = masterWith(), member = memberWith()) =>
-    networkOfBoot(master, member, urlOfMember(master, member) ?? "");
+    planSandboxNetwork(master, member, urlOfMember(master, member) ?? "");
   it("come from the configuration, and the other members get an unreachable address", () => {
     assert.deepEqual(networkOf(), {
       addresses: ["192.0.2.1", "192.0.2.11"],
@@ -92,11 +92,11 @@ describe("names and addresses", () => {
     });
   });
   it("are the same in files with Windows line endings", () => {
-    const saved = (text: string): string => text.replaceAll("\n", "\r\n");
+    const withCrlf = (text: string): string => text.replaceAll("\n", "\r\n");
     assert.deepEqual(
       networkOf(
-        masterWith({ "master-config.yaml": `\ufeff${saved(archivedConfig)}` }),
-        memberWith({ "etcd.conf": saved(etcdConf) }),
+        masterWith({ "master-config.yaml": `\ufeff${withCrlf(archivedConfig)}` }),
+        memberWith({ "etcd.conf": withCrlf(etcdConf) }),
       ),
       networkOf(),
     );
@@ -162,60 +162,60 @@ it("follows links within the archive, and stops at a loop", () => {
 
 describe("the CA checks", () => {
   const now = Date.now();
-  const judged =
+  const checking =
     (master: Texts, member: Texts = {}, at = now) =>
     () =>
-      requireAuthorities(masterWith(master), memberWith(member), at);
+      requireMatchingCas(masterWith(master), memberWith(member), at);
   it("accept bundles and an intermediate CA", () => {
-    assert.doesNotThrow(judged({}));
+    assert.doesNotThrow(checking({}));
     assert.doesNotThrow(
-      judged({
+      checking({
         "ca.crt": pem("stranger.crt") + pem("ca.crt"),
         "master.server.crt": pem("deep.crt") + pem("between.crt"),
       }),
     );
   });
-  const stranger = pem("stranger.crt");
+  const foreignCa = pem("stranger.crt");
   for (const [what, attempt, cause] of [
     [
       "the clients' authority",
-      judged({ "ca.crt": stranger }),
+      checking({ "ca.crt": foreignCa }),
       /admin\.kubeconfig of master-0 is signed by a "ca" that is not in \S+\/ca\.crt of master-0, which holds "stranger"/,
     ],
     [
       "the API's certificate",
-      judged({ "master.server.crt": stranger + pem("between.crt") }),
+      checking({ "master.server.crt": foreignCa + pem("between.crt") }),
       /master\.server\.crt of master-0 is signed by a "stranger"/,
     ],
     [
       "etcd's authority on the master",
-      judged({ "master.etcd-ca.crt": stranger }),
+      checking({ "master.etcd-ca.crt": foreignCa }),
       /server\.crt of etcd-1 .* not in \S+master\.etcd-ca\.crt of master-0/,
     ],
     [
       "etcd's authority on the member",
-      judged({}, { "ca.crt": stranger }),
+      checking({}, { "ca.crt": foreignCa }),
       /etcd-client\.crt of master-0 .* not in \/etc\/etcd\/ca\.crt of etcd-1/,
     ],
-    ["the authority's key", judged({ "ca.key": pem("stranger.key") }), /master\/ca\.key is not the key of /],
+    ["the authority's key", checking({ "ca.key": pem("stranger.key") }), /master\/ca\.key is not the key of /],
     [
       "the key of etcd's authority",
-      judged({}, { "ca/ca.crt": stranger, "ca/ca.key": "" }),
+      checking({}, { "ca/ca.crt": foreignCa, "ca/ca.key": "" }),
       /\/etc\/etcd\/ca\/ca\.key is not the key of /,
     ],
-    ["an empty file", judged({ "ca.crt": "" }), /ca\.crt of master-0 holds no certificate/],
+    ["an empty file", checking({ "ca.crt": "" }), /ca\.crt of master-0 holds no certificate/],
     [
       "a certificate that has ended",
-      judged({}, {}, now + 31 * 86_400_000),
+      checking({}, {}, now + 31 * 86_400_000),
       /admin\.kubeconfig of master-0 ended on 20\d\d-/,
     ],
   ] as const)
     it(`report ${what}`, () => assert.throws(attempt, cause));
 
   it("detect the snapshot of another cluster, unless it is encrypted", () => {
-    const published = (value: string) => () => requireSnapshotOf(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
-    assert.doesNotThrow(published(stranger + pem("ca.crt")));
+    const published = (value: string) => () => requireSameCluster(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
+    assert.doesNotThrow(published(foreignCa + pem("ca.crt")));
     assert.doesNotThrow(published("k8s:enc:aescbc:v1:key1:"));
-    assert.throws(published(stranger), /a\.db is a snapshot of another cluster: its APIs trusted a "stranger"/);
+    assert.throws(published(foreignCa), /a\.db is a snapshot of another cluster: its APIs trusted a "stranger"/);
   });
 });

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { objectsProbe, parseObjects, unreadKinds } from "../../../providers/cluster/drill/objects.ts";
+import { objectsProbe, parseObjects, describeUnreadKinds } from "../../../providers/cluster/drill/objects.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "objects-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -32,8 +32,8 @@ routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`)
     [3, 0, undefined, undefined],
   );
   const secrets = "secrets (Error from server: no matching prefix found)";
-  assert.deepEqual(unreadKinds(booted, undefined), [secrets]);
-  assert.deepEqual(unreadKinds(booted, { cluster: uid, counts: { routes: 2 }, unread: {} }), [
+  assert.deepEqual(describeUnreadKinds(booted, undefined), [secrets]);
+  assert.deepEqual(describeUnreadKinds(booted, { cluster: uid, counts: { routes: 2 }, unread: {} }), [
     "routes (it does not know them)",
     secrets,
   ]);

@@ -10,8 +10,8 @@ import {
   type SurveyedMember,
   commonRevision,
   compactionsOf,
-  differingData,
-  isSettled,
+  groupsWithDifferentData,
+  isSurveyConclusive,
   revisionOf,
   surveyScript,
   withHashes,
@@ -21,14 +21,14 @@ import { membersToSurvey, observedMembers } from "../../../providers/engine/mode
 import { parseHashes } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import {
-  type Given,
+  type FakePart,
   changeWithout,
   etcdMemberIds,
   healthyWorld,
   master,
   masterAddress,
   memberIdOf,
-  probed,
+  probeOutput,
   removalPlanOf,
   unreachable,
   withEtcd,
@@ -61,7 +61,7 @@ describe("endpoint hashkv", () => {
       assert.equal(parseHashes(hashJson("1", 1, reported))[0]?.compactRevision, read));
   for (const none of ["[]", "null"])
     it(`parses ${none} as an empty list`, () => assert.deepEqual(parseHashes(none), []));
-  const wrong: [what: string, text: string][] = [
+  const invalidCases: [what: string, text: string][] = [
     ["no JSON", "Error: unknown flag: --rev"],
     ["no list", "{}"],
     ["cut off", hashJson("1", 1, 1).slice(0, 100)],
@@ -72,17 +72,18 @@ describe("endpoint hashkv", () => {
     ["a compaction that is none", hashJson("1", 1, 1).replace('"compact_revision":1', '"compact_revision":"x"')],
     ["a list of nothing", "[null]"],
   ];
-  for (const [what, text] of wrong)
+  for (const [what, text] of invalidCases)
     it(`refuses the output: ${what}`, () =>
       assert.throws(() => parseHashes(text), { name: "Refusal", message: /endpoint hashkv|member id/ }));
 });
 
 describe("the members to survey", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const asked = (state = world) => Object.entries(membersToSurvey(state, change)).map(([name, { id }]) => [name, id]);
+  const surveyed = (state = world) =>
+    Object.entries(membersToSurvey(state, change)).map(([name, { id }]) => [name, id]);
   const all = [3, 0, 1, 2].map((n) => [master(n), memberIdOf(n)]);
   it("include every declared host that is a member", () => {
-    assert.deepEqual(asked(), all);
+    assert.deepEqual(surveyed(), all);
     assert.equal(membersToSurvey(world, change)[master(1)]?.url, `https://${masterAddress(1)}:2379`);
   });
   it("are queried at their declared address, not the one in the member list", () => {
@@ -100,12 +101,12 @@ describe("the members to survey", () => {
         ...more,
       ],
     }));
-    assert.deepEqual(asked(state), [all[0]]);
+    assert.deepEqual(surveyed(state), [all[0]]);
   });
   it("include a host that SSH cannot reach, because its etcd may still respond", () =>
-    assert.deepEqual(asked(unreachable(world, master(3))), all));
+    assert.deepEqual(surveyed(unreachable(world, master(3))), all));
   it("are empty if no host could list the members", () =>
-    assert.deepEqual(asked(withEtcd(world, { healthy: false })), []));
+    assert.deepEqual(surveyed(withEtcd(world, { healthy: false })), []));
 });
 
 describe("the survey script", () => {
@@ -131,7 +132,7 @@ const statusJson = (hex: string, revision: string) =>
 const [a, b] = [members.a.id, members.b.id];
 
 describe("parsing the members' responses", () => {
-  const cases: [what: string, answers: Record<string, Given>, revisions: string[], seen: (string | RegExp)[]][] = [
+  const cases: [what: string, answers: Record<string, FakePart>, revisions: string[], seen: (string | RegExp)[]][] = [
     ["both", { "status:0": [statusJson(a, "7"), 0], "status:1": [statusJson(b, "8"), 0] }, ["7", "8"], ["", ""]],
     [
       "a warning before the JSON",
@@ -177,7 +178,7 @@ describe("parsing the members' responses", () => {
   ];
   for (const [what, answers, revisions, seen] of cases)
     it(what, () => {
-      const found = Object.values(withStatus(members, probed(answers)));
+      const found = Object.values(withStatus(members, probeOutput(answers)));
       assert.deepEqual(
         found.map(({ status }) => revisionOf(status)),
         revisions,
@@ -189,30 +190,33 @@ describe("parsing the members' responses", () => {
 
   const statuses = withStatus(
     members,
-    probed({ "status:0": [statusJson(a, "7"), 0], "status:1": [statusJson(b, "8"), 0] }),
+    probeOutput({ "status:0": [statusJson(a, "7"), 0], "status:1": [statusJson(b, "8"), 0] }),
   );
-  const asked34 = new URL("../../fixtures/etcdctl/v3.4-endpoint-hashkv-of-3.2.txt", import.meta.url);
-  const unknown: [by: string, said: string][] = [
+  const fixture34 = new URL("../../fixtures/etcdctl/v3.4-endpoint-hashkv-of-3.2.txt", import.meta.url);
+  const unsupportedCases: [by: string, said: string][] = [
     ["etcdctl of 3.2", "Error: unknown flag: --rev\n"],
     ["etcdctl of 3.2, its help", "NAME:\n\tendpoint - Endpoint related commands\n"],
     ["an older command line", 'Error: unknown command "hashkv" for "etcdctl endpoint"\n'],
     ["etcd of 3.2", "Error: rpc error: code = Unimplemented desc = unknown method HashKV\n"],
-    ["etcd of 3.2, asked by etcdctl of 3.4", readFileSync(asked34, "utf8")],
+    ["etcd of 3.2, asked by etcdctl of 3.4", readFileSync(fixture34, "utf8")],
     ["etcd of 3.1", "Error: unknown method HashKV for service etcdserverpb.Maintenance\n"],
   ];
-  for (const [by, text] of unknown)
+  for (const [by, text] of unsupportedCases)
     it(`treats hashing as unsupported by ${by}`, () => {
-      const found = withHashes(statuses, probed({ "hash:0": [text, 1], "hash:1": [hashJson(b, 5, -1), 0] }));
+      const found = withHashes(statuses, probeOutput({ "hash:0": [text, 1], "hash:1": [hashJson(b, 5, -1), 0] }));
       assert.deepEqual([found["a"]?.hash, found["a"]?.status, found["a"]?.seen], ["none", statuses["a"]?.status, ""]);
       assert.deepEqual(found["b"]?.hash !== "none" && found["b"]?.hash?.hash, "5");
     });
   it("keeps the status and reports the error if hashing fails", () => {
-    const why = "etcdserver: mvcc: required revision has been compacted";
+    const reason = "etcdserver: mvcc: required revision has been compacted";
     const found = withHashes(
       statuses,
-      probed({ "hash:0": [`Error: ${why}\n[]\n`, 1], "hash:1": [hashJson(b, 5, -1), 0] }),
+      probeOutput({ "hash:0": [`Error: ${reason}\n[]\n`, 1], "hash:1": [hashJson(b, 5, -1), 0] }),
     );
-    assert.deepEqual([found["a"]?.hash, found["a"]?.status, found["a"]?.seen], [undefined, statuses["a"]?.status, why]);
+    assert.deepEqual(
+      [found["a"]?.hash, found["a"]?.status, found["a"]?.seen],
+      [undefined, statuses["a"]?.status, reason],
+    );
   });
 });
 
@@ -220,14 +224,14 @@ describe("parsing the members' responses", () => {
  * Builds a survey from short specs. `7:5@3` is revision 7 with hash 5 at compaction 3, `7` has no hash, `?` did not
  * respond, and `7!` failed to hash its revision.
  */
-function censusOf(...picture: string[]): MemberSurvey {
-  const found = picture.map((picture, n): [string, SurveyedMember] => {
-    const [, revision = "", hash, compacted = ""] = /^(\d*)!?(?::(\d+)@(-?\d+))?/.exec(picture) ?? [];
+function surveyFrom(...spec: string[]): MemberSurvey {
+  const found = spec.map((spec, n): [string, SurveyedMember] => {
+    const [, revision = "", hash, compacted = ""] = /^(\d*)!?(?::(\d+)@(-?\d+))?/.exec(spec) ?? [];
     const at = { id: etcdMemberIds[n] ?? "", url: `https://m${n}:2379` };
     const [status] =
       revision === ""
         ? []
-        : Object.values(withStatus({ m: at }, probed({ "status:0": [statusJson(at.id, revision), 0] })));
+        : Object.values(withStatus({ m: at }, probeOutput({ "status:0": [statusJson(at.id, revision), 0] })));
     const hashed = hash === undefined ? undefined : parseHashes(hashJson(at.id, Number(hash), Number(compacted)))[0];
     return [
       `m${n}`,
@@ -235,7 +239,7 @@ function censusOf(...picture: string[]): MemberSurvey {
         ...at,
         status: status?.status,
         hash: hashed,
-        seen: picture.endsWith("!") ? "required revision is a future revision" : "",
+        seen: spec.endsWith("!") ? "required revision is a future revision" : "",
       },
     ];
   });
@@ -258,18 +262,18 @@ describe("evaluating a survey", () => {
     ["nobody answers", ["?", "?"], "", [], true],
     ["above 2^53", ["9007199254740993:5@3", "9007199254740992:5@3"], "9007199254740992", [], true],
   ];
-  for (const [what, picture, common, groups, settled] of cases)
+  for (const [what, spec, common, groups, settled] of cases)
     it(what, () => {
-      const survey = censusOf(...picture);
+      const survey = surveyFrom(...spec);
       assert.equal(commonRevision(survey.members), common);
       assert.deepEqual(
-        differingData(survey).map(({ names }) => names),
+        groupsWithDifferentData(survey).map(({ names }) => names),
         groups,
       );
-      assert.equal(isSettled(survey), settled);
+      assert.equal(isSurveyConclusive(survey), settled);
     });
   it("lists each compaction revision once", () =>
-    assert.deepEqual(compactionsOf(censusOf("7:5@3", "7:5@-1", "7:5@3").members), ["3", "-1"]));
+    assert.deepEqual(compactionsOf(surveyFrom("7:5@3", "7:5@-1", "7:5@3").members), ["3", "-1"]));
 });
 
 describe("the observed members", () => {
@@ -279,9 +283,9 @@ describe("the observed members", () => {
     assert.ok(isReachable(view) && view.etcd !== undefined);
     return observedMembers(state, change, view.etcd);
   };
-  const counted = (id: string, revision: string, version: string): SurveyedMember => {
+  const surveyedMember = (id: string, revision: string, version: string): SurveyedMember => {
     const text = statusJson(id, revision).replace("3.2.32", version);
-    const [member] = Object.values(withStatus({ m: { id, url: "x" } }, probed({ "status:0": [text, 0] })));
+    const [member] = Object.values(withStatus({ m: { id, url: "x" } }, probeOutput({ "status:0": [text, 0] })));
     assert.ok(member);
     return member;
   };
@@ -292,8 +296,11 @@ describe("the observed members", () => {
     ));
   it("take their revision and version from the survey, if the member id matches", () => {
     const survey = {
-      ...censusOf(),
-      members: { [master(0)]: counted(memberIdOf(0), "71", "3.4.23"), [master(1)]: counted("abc", "72", "3.4.23") },
+      ...surveyFrom(),
+      members: {
+        [master(0)]: surveyedMember(memberIdOf(0), "71", "3.4.23"),
+        [master(1)]: surveyedMember("abc", "72", "3.4.23"),
+      },
     };
     assert.deepEqual(
       observed({ ...healthyWorld(4, [master(3)]), survey }).map(({ revision, version }) => [revision, version]),

@@ -6,20 +6,20 @@ import {
   type QuorumState,
   decideRemovals,
   faultTolerance,
-  largestLag,
+  maxMemberLag,
   quorum,
 } from "../../../providers/cluster/etcd/quorum.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
 import { samples } from "../../support/samples.ts";
 
-const BOTH = ["below-three-masters", "even-members"];
+const BOTH_RISKS = ["below-three-masters", "even-members"];
 
 /**
  * Builds members from a spec such as `"a* b c! d?"`. The marks are: `*` leader, `!` unhealthy, `?` unstarted, `~`
  * alarm, `^` learner, `-` far behind, and `=3.3.1` for the version.
  */
-function cluster(picture: string): ObservedMember[] {
-  return picture.split(" ").map((word, index) => ({
+function cluster(spec: string): ObservedMember[] {
+  return spec.split(" ").map((word, index) => ({
     name: word.replace(/=.*/, "").replace(/\W/g, ""),
     id: (index + 10).toString(16),
     started: !word.includes("?"),
@@ -48,12 +48,12 @@ const ACCEPTED: [
   [
     "a* b! c d e",
     ["c", "a", "b"],
-    BOTH,
+    BOTH_RISKS,
     ["b: 4/5 3+1 → 4/4 3+1", "c: 4/4 3+1 → 3/3 2+1", "a: 3/3 2+1 → 2/2 2+0"],
     1,
     0,
   ],
-  ["a* b c", ["c"], BOTH, ["c: 3/3 2+1 → 2/2 2+0"], 1, 0],
+  ["a* b c", ["c"], BOTH_RISKS, ["c: 3/3 2+1 → 2/2 2+0"], 1, 0],
   ["a b*", ["b"], ["below-three-masters"], ["b: 2/2 2+0 → 1/1 1+0"], 0, 0],
   ["a* b c d?", ["d"], [], ["d: 3/4 3+0 → 3/3 2+1"], 0, 1],
   ["a* b c d^ e!", ["d", "e"], [], ["e: 3/4 3+0 → 3/3 2+1", "d: 3/3 2+1 → 3/3 2+1"], 0, 1],
@@ -65,17 +65,17 @@ const ACCEPTED: [
   ["a* b c", ["x"], [], [], 1, 1],
   ["a* b! c~ d? e^- f!=3.9", [], [], [], -1, -1],
 ];
-const stateInWords = ({ members, healthy, quorum, tolerance }: QuorumState): string =>
+const describeState = ({ members, healthy, quorum, tolerance }: QuorumState): string =>
   `${healthy}/${members} ${quorum}+${tolerance}`;
-for (const [picture, leaving, acknowledge, removals, before, after] of ACCEPTED) {
-  test(`allows removing ${leaving.join(" ") || "nobody"} from ${picture}`, () => {
-    const members = cluster(picture);
+for (const [spec, leaving, acknowledge, removals, before, after] of ACCEPTED) {
+  test(`allows removing ${leaving.join(" ") || "nobody"} from ${spec}`, () => {
+    const members = cluster(spec);
     const decision = decideRemovals({ members, leaving, acknowledge });
     assert.deepEqual(decision.reasons, []);
     assert.equal(decision.verdict, "go");
     assert.deepEqual(
       decision.removals.map(
-        (removal) => `${removal.name}: ${stateInWords(removal.before)} → ${stateInWords(removal.after)}`,
+        (removal) => `${removal.name}: ${describeState(removal.before)} → ${describeState(removal.after)}`,
       ),
       removals,
     );
@@ -95,8 +95,8 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
   ["both risks at once", "a* b c", ["c"], [], [/`below-three-masters`/, /`even-members`/]],
   ["the risk that is missing", "a* b c", ["c"], ["even-members"], [/`below-three-masters`/]],
   ["an even count", "a* b c d e", ["e"], [], [/`even-members`.*4 etcd members tolerate no more failures than 3/]],
-  ["the last member", "a*", ["a"], BOTH, [/last etcd member/]],
-  ["all members", "a* b c", ["a", "b", "c"], BOTH, [/last etcd member/]],
+  ["the last member", "a*", ["a"], BOTH_RISKS, [/last etcd member/]],
+  ["all members", "a* b c", ["a", "b", "c"], BOTH_RISKS, [/last etcd member/]],
   ["an unhealthy survivor", "a* b c! d e", ["d", "e"], [], [/survivor c \(c\) is not healthy/]],
   ["an unstarted survivor", "a* b c d ?", ["d"], ["even-members"], [/survivor \(no name\) \(e\) has not started/]],
   [
@@ -106,7 +106,13 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     [],
     [/survivor e \(e\) is a learner, .*promote it, or remove it, first/],
   ],
-  ["a learner that would be the last", "a* b^", ["a"], BOTH, [/last etcd member/, /survivor b \(b\) is a learner/]],
+  [
+    "a learner that would be the last",
+    "a* b^",
+    ["a"],
+    BOTH_RISKS,
+    [/last etcd member/, /survivor b \(b\) is a learner/],
+  ],
   [
     "a survivor that is 1001 revisions behind",
     "a* b- c d",
@@ -129,10 +135,10 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     "no quorum to commit the removal",
     "a b!",
     ["b"],
-    BOTH,
+    BOTH_RISKS,
     [/losing quorum: 1 of 2 members healthy, quorum needs 2 before/],
   ],
-  ["no quorum at all", "a b! c! d!", ["b", "c", "d"], BOTH, [/losing quorum/]],
+  ["no quorum at all", "a b! c! d!", ["b", "c", "d"], BOTH_RISKS, [/losing quorum/]],
   ["two members of one name", "a* b c d d", ["d"], [], [/named d/]],
   [
     "everything at once",
@@ -142,9 +148,9 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     [/survivor b/, /alarm/, /losing quorum: 1 of 2 .* after/, /below-three/, /even-members/],
   ],
 ];
-for (const [what, picture, leaving, acknowledge, reasons] of REFUSED) {
+for (const [what, spec, leaving, acknowledge, reasons] of REFUSED) {
   test(`refuses ${what}`, () => {
-    const decision = decideRemovals({ members: cluster(picture), leaving, acknowledge });
+    const decision = decideRemovals({ members: cluster(spec), leaving, acknowledge });
     assert.equal(decision.verdict, "refuse");
     assert.deepEqual([decision.order, decision.removals], [[], []]);
     assert.equal(decision.reasons.length, reasons.length, refusalTexts(decision.reasons).join("\n"));
@@ -187,15 +193,15 @@ test("never loses quorum or the last member in random histories, and reports cor
           ...(kind !== "nothing" && each.name === "abcdefg".charAt(index) ? { healthy: kind === "repair" } : {}),
           leader: at === leader % members.length,
         }));
-        const [next] = decideRemovals({ members, leaving, acknowledge: BOTH }).removals;
+        const [next] = decideRemovals({ members, leaving, acknowledge: BOTH_RISKS }).removals;
         if (next === undefined) {
           seen.refusals += leaving.some((name) => members.some((each) => each.name === name)) ? 1 : 0;
           continue;
         }
-        assert.ok(modelOf(members).tolerance >= 0, `no quorum to remove ${next.name}`);
-        assert.deepEqual(next.before, modelOf(members));
+        assert.ok(referenceState(members).tolerance >= 0, `no quorum to remove ${next.name}`);
+        assert.deepEqual(next.before, referenceState(members));
         members = members.filter((each) => each.id !== next.id);
-        assert.deepEqual(next.after, modelOf(members));
+        assert.deepEqual(next.after, referenceState(members));
         assert.ok(next.after.members > 0 && next.after.tolerance >= 0, `quorum lost by removing ${next.name}`);
         seen.removals++;
       }
@@ -209,7 +215,7 @@ test("never loses quorum or the last member in random histories, and reports cor
  * An independent reference implementation that counts votes instead of using a formula. The quorum is the smallest
  * number above half, and the tolerance is how many members can fail while that many votes remain.
  */
-function modelOf(members: readonly ObservedMember[]): QuorumState {
+function referenceState(members: readonly ObservedMember[]): QuorumState {
   const votes = members.filter((each) => !each.learner);
   const up = votes.filter((each) => each.started && each.healthy).length;
   let needed = 0;
@@ -221,9 +227,9 @@ function modelOf(members: readonly ObservedMember[]): QuorumState {
 }
 
 /** Returns all permutations of a list. */
-function orders<T>(list: readonly T[]): T[][] {
+function permutations<T>(list: readonly T[]): T[][] {
   if (list.length === 0) return [[]];
-  return list.flatMap((entry) => orders(list.filter((other) => other !== entry)).map((rest) => [entry, ...rest]));
+  return list.flatMap((entry) => permutations(list.filter((other) => other !== entry)).map((rest) => [entry, ...rest]));
 }
 
 test("no other order has more fault tolerance at any step", () => {
@@ -234,18 +240,18 @@ test("no other order has more fault tolerance at any step", () => {
       fc.integer({ min: 3, max: 5 }),
       fc.nat(8),
       (marks, stay, leader) => {
-        const stayers = "stuvw".slice(0, stay).split("");
+        const stayingNames = "stuvw".slice(0, stay).split("");
         const going = marks.map((mark, index) => `${"abcd".charAt(index)}${mark}`);
-        const members = cluster([...stayers, ...going].join(" ")).map((each, at) => ({
+        const members = cluster([...stayingNames, ...going].join(" ")).map((each, at) => ({
           ...each,
           leader: at === leader,
         }));
-        const leaving = members.filter(({ name }) => !stayers.includes(name));
-        const question = { members, leaving: leaving.map(({ name }) => name), acknowledge: BOTH };
+        const leaving = members.filter(({ name }) => !stayingNames.includes(name));
+        const question = { members, leaving: leaving.map(({ name }) => name), acknowledge: BOTH_RISKS };
         const { removals } = decideRemovals(question);
-        for (const order of removals.length === 0 ? [] : orders(leaving)) {
+        for (const order of removals.length === 0 ? [] : permutations(leaving)) {
           const tolerances = order.map(
-            (_, n) => modelOf(members.filter((each) => !order.slice(0, n + 1).includes(each))).tolerance,
+            (_, n) => referenceState(members.filter((each) => !order.slice(0, n + 1).includes(each))).tolerance,
           );
           for (const [n, tolerance] of tolerances.entries())
             assert.ok(tolerance <= (removals[n]?.after.tolerance ?? -9));
@@ -279,23 +285,26 @@ test("accepts a lag of exactly the limit, and checks the lag only for remaining 
       ...each,
       revision: each.name === "b" ? String(2n ** 60n - lag) : String(2n ** 60n),
     }));
-  assert.equal(decideRemovals({ members: behind(largestLag), leaving: ["d"], acknowledge: [] }).verdict, "go");
-  assert.equal(decideRemovals({ members: behind(largestLag + 1n), leaving: ["d"], acknowledge: [] }).verdict, "refuse");
-  assert.equal(decideRemovals({ members: behind(largestLag + 1n), leaving: ["b"], acknowledge: [] }).verdict, "go");
+  assert.equal(decideRemovals({ members: behind(maxMemberLag), leaving: ["d"], acknowledge: [] }).verdict, "go");
+  assert.equal(
+    decideRemovals({ members: behind(maxMemberLag + 1n), leaving: ["d"], acknowledge: [] }).verdict,
+    "refuse",
+  );
+  assert.equal(decideRemovals({ members: behind(maxMemberLag + 1n), leaving: ["b"], acknowledge: [] }).verdict, "go");
   // The revision of a member that is being removed also counts as the cluster's newest revision.
   assert.equal(
-    decideRemovals({ members: behind(-largestLag - 1n), leaving: ["b"], acknowledge: [] }).verdict,
+    decideRemovals({ members: behind(-maxMemberLag - 1n), leaving: ["b"], acknowledge: [] }).verdict,
     "refuse",
   );
 });
 
 test("for any cluster, removes dead members first and the leader last, or refuses with reasons and no order", () => {
-  let went = 0;
+  let allowedCount = 0;
   fc.assert(
     fc.property(
       fc.array(flags, { minLength: 1, maxLength: 7 }),
       fc.nat(6),
-      fc.subarray(BOTH),
+      fc.subarray(BOTH_RISKS),
       (list, leader, acknowledge) => {
         const members = list.map(({ started, healthy, alarmed }, index) => ({
           name: `m${index}`,
@@ -315,7 +324,7 @@ test("for any cluster, removes dead members first and the leader last, or refuse
           assert.deepEqual(order, []);
           return;
         }
-        went++;
+        allowedCount++;
         assert.deepEqual([...order].sort(), leaving);
         const rest = members.filter(({ name }) => !leaving.includes(name));
         assert.ok(
@@ -333,7 +342,7 @@ test("for any cluster, removes dead members first and the leader last, or refuse
     ),
     { numRuns: samples(40_000), seed: 6 },
   );
-  assert.ok(went > samples(500), `only ${went} decisions to go`);
+  assert.ok(allowedCount > samples(500), `only ${allowedCount} decisions to go`);
 });
 
 test("the decision does not depend on the order in which members are listed", () => {

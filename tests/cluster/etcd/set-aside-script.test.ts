@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { setAsideScript } from "../../../providers/cluster/etcd/shell.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 
 for (const shell of shells)
   describe(`moving etcd's data aside (${shell})`, () => {
-    let host: PlayedHost;
+    let host: FakeShellHost;
     const run = () =>
       host.run(
         setAsideScript({
@@ -17,7 +17,7 @@ for (const shell of shells)
       );
     const ss = (lines: string) => host.fake("ss", `echo 'State Recv-Q Send-Q'; ${lines}`);
     beforeEach(() => {
-      host = new PlayedHost();
+      host = new FakeShellHost();
       host.file("etcd of it/member/snap/db", "data");
       ss(":");
     });

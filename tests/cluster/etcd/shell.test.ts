@@ -11,7 +11,7 @@ const folder = mkdtempSync(join(tmpdir(), "etcd-shell-"));
 after(() => rmSync(folder, { recursive: true }));
 
 /** Runs `e3 member list` with only these programs installed. */
-function shown(...programs: string[]): string {
+function outputWith(...programs: string[]): string {
   const bin = mkdtempSync(join(folder, "bin-"));
   mkdirSync(join(bin, "local"));
   for (const name of ["sh", "timeout", "env", "tr"]) symlinkSync(`/usr/bin/${name}`, join(bin, name));
@@ -28,19 +28,19 @@ function shown(...programs: string[]): string {
   });
 }
 
-const asked =
+const expectedArgs =
   "--cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --cacert /etc/etcd/ca.crt --endpoints https://192.168.55.12:2379 --command-timeout 6s member list\n";
 
 test("prefers etcdctl on the host", () =>
-  assert.equal(shown("etcdctl", "local/master-exec", "oc"), `host\netcdctl  /root ${asked}`));
+  assert.equal(outputWith("etcdctl", "local/master-exec", "oc"), `host\netcdctl  /root ${expectedArgs}`));
 test("falls back to master-exec", () =>
   assert.equal(
-    shown("local/master-exec", "oc"),
-    `master-exec\nlocal/master-exec  /root etcd etcd env ETCDCTL_API=3 etcdctl ${asked}`,
+    outputWith("local/master-exec", "oc"),
+    `master-exec\nlocal/master-exec  /root etcd etcd env ETCDCTL_API=3 etcdctl ${expectedArgs}`,
   ));
 test("falls back to oc exec as system:admin in this host's pod, without writing a cache", () =>
   assert.equal(
-    shown("oc"),
-    `oc-exec\noc /etc/origin/master/admin.kubeconfig /proc/self exec master-etcd-master-1.example.com -n kube-system -c etcd -- env ETCDCTL_API=3 etcdctl ${asked}`,
+    outputWith("oc"),
+    `oc-exec\noc /etc/origin/master/admin.kubeconfig /proc/self exec master-etcd-master-1.example.com -n kube-system -c etcd -- env ETCDCTL_API=3 etcdctl ${expectedArgs}`,
   ));
-test("reports that no method is available", () => assert.equal(shown(), "none\n"));
+test("reports that no method is available", () => assert.equal(outputWith(), "none\n"));

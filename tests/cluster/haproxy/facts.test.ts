@@ -1,13 +1,13 @@
-/** Tests how `balancerFacts` parses a probe's output: haproxy's files, its process, and edits that are not loaded yet. */
+/** Tests how `parseBalancerFacts` parses a probe's output: haproxy's files, its process, and edits that are not loaded yet. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { type BalancerFacts, parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
-  type Given,
+  type FakePart,
   balancerParts,
   mastersOf,
-  probed,
+  probeOutput,
   probedAt,
   removalPlanOf,
   startedAt,
@@ -15,10 +15,10 @@ import {
 
 const declared = "/etc/haproxy/haproxy.cfg";
 /** Returns the facts of a healthy haproxy, with the given parts overridden. */
-const seen = (parts: Record<string, Given> = {}, path = declared): BalancerFacts =>
-  balancerFacts(probed({ ...balancerParts("lb-0.example.com", 4), ...parts }), path);
+const factsWith = (parts: Record<string, FakePart> = {}, path = declared): BalancerFacts =>
+  parseBalancerFacts(probeOutput({ ...balancerParts("lb-0.example.com", 4), ...parts }), path);
 /** Returns the output parts for the nth file that haproxy reads. */
-const file = (n: number, path: string, given: Given = `# ${path}\n`, real = path): Record<string, Given> => ({
+const file = (n: number, path: string, given: FakePart = `# ${path}\n`, real = path): Record<string, FakePart> => ({
   [`path:${n}`]: path,
   [`real:${n}`]: `${real}\n`,
   [`config:${n}`]: given,
@@ -27,7 +27,7 @@ const pathsOf = ({ config }: BalancerFacts): string[] => config.files.map(({ pat
 
 describe("the configuration files", () => {
   it("are listed in command-line order", () => {
-    const facts = seen({ ...file(1, "/etc/haproxy/global.cfg"), ...file(2, declared) });
+    const facts = factsWith({ ...file(1, "/etc/haproxy/global.cfg"), ...file(2, declared) });
     assert.deepEqual(pathsOf(facts), ["/etc/haproxy/global.cfg", declared]);
     assert.deepEqual(
       facts.config.files.map(({ text }) => text),
@@ -37,7 +37,7 @@ describe("the configuration files", () => {
   });
   it("keep their order if there are more than nine", () => {
     const many = Array.from({ length: 12 }, (_, n) => `/etc/haproxy/conf.d/${String(n).padStart(2, "0")}.cfg`);
-    const facts = seen(
+    const facts = factsWith(
       {
         configured: "/etc/haproxy/conf.d\n",
         ...Object.fromEntries(many.flatMap((path, n) => Object.entries(file(n + 1, path)))),
@@ -48,33 +48,33 @@ describe("the configuration files", () => {
   });
   it("may be inside a declared folder", () => {
     const parts = { configured: "/etc/haproxy/conf.d\n", ...file(1, "/etc/haproxy/conf.d/10-api.cfg") };
-    assert.deepEqual(pathsOf(seen(parts, "/etc/haproxy/conf.d")), ["/etc/haproxy/conf.d/10-api.cfg"]);
+    assert.deepEqual(pathsOf(factsWith(parts, "/etc/haproxy/conf.d")), ["/etc/haproxy/conf.d/10-api.cfg"]);
   });
   it("are not inside a declared folder whose name is only a prefix", () => {
     const parts = { configured: "/etc/haproxy/conf\n", ...file(1, "/etc/haproxy/conf.d/10-api.cfg") };
-    const { config, filesSeen } = seen(parts, "/etc/haproxy/conf");
+    const { config, filesSeen } = factsWith(parts, "/etc/haproxy/conf");
     assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /etc/haproxy/conf.d/10-api.cfg instead"]);
   });
   it("may be the target of a declared link, and are shown by haproxy's path", () => {
-    const facts = seen({ configured: "/srv/lb.cfg\n", ...file(1, "/run/lb.cfg", "a\n", "/srv/lb.cfg") });
+    const facts = factsWith({ configured: "/srv/lb.cfg\n", ...file(1, "/run/lb.cfg", "a\n", "/srv/lb.cfg") });
     assert.deepEqual(pathsOf(facts), ["/run/lb.cfg"]);
   });
   it("are reported if they are not the declared file", () => {
-    const { config, filesSeen } = seen({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
+    const { config, filesSeen } = factsWith({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
     assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /opt/a.cfg and /opt/b\\x1b.cfg instead"]);
   });
   it("do not match a declared path that does not exist", () => {
-    const { config, filesSeen } = seen({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
+    const { config, filesSeen } = factsWith({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
     assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /opt/a.cfg instead"]);
   });
   for (const state of ["absent", "large", "unreadable"])
     it(`are not edited if one of them is ${state}, which is reported`, () => {
-      const { config, filesSeen } = seen({ ...file(1, declared), ...file(2, "/etc/haproxy/b.cfg", { state }) });
+      const { config, filesSeen } = factsWith({ ...file(1, declared), ...file(2, "/etc/haproxy/b.cfg", { state }) });
       assert.deepEqual([config.files, filesSeen], [[], `/etc/haproxy/b.cfg: ${state}`]);
     });
   it("are listed by Preflight if they are not the declared file", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const balancers = { ...world.balancers, "lb-0.example.com": seen(file(1, "/opt/a.cfg")) };
+    const balancers = { ...world.balancers, "lb-0.example.com": factsWith(file(1, "/opt/a.cfg")) };
     assert.deepEqual(judge({ ...world, balancers }, change, mastersOf(4)).refusals, [
       `lb-0.example.com: ${declared} cannot be read (haproxy there reads /opt/a.cfg instead): correct the path in openshift-masters:loadBalancers`,
     ]);
@@ -83,7 +83,7 @@ describe("the configuration files", () => {
 
 describe("the haproxy process", () => {
   it("has the options that a configuration check needs, one per line", () =>
-    assert.deepEqual(seen({ options: "-C\n/etc/my haproxy\n-dr" }).options, ["-C", "/etc/my haproxy", "-dr"]));
+    assert.deepEqual(factsWith({ options: "-C\n/etc/my haproxy\n-dr" }).options, ["-C", "/etc/my haproxy", "-dr"]));
   for (const [words, workers] of [
     ["/usr/sbin/haproxy\n-Ws\n-f\n/a", true],
     ["/usr/sbin/haproxy\n-W\n-f\n/a", true],
@@ -92,7 +92,7 @@ describe("the haproxy process", () => {
     ["", false],
   ] as const)
     it(`detects master-worker mode from: ${words.replaceAll("\n", " ") || "no process"}`, () =>
-      assert.equal(seen({ words: `${words}\n` }).workers, workers));
+      assert.equal(factsWith({ words: `${words}\n` }).workers, workers));
   for (const [socket, path, admin] of [
     ["0 /run/haproxy/admin.sock", "/run/haproxy/admin.sock", true],
     ["1 /run/haproxy/stats", "/run/haproxy/stats", false],
@@ -100,33 +100,39 @@ describe("the haproxy process", () => {
     ["", "", false],
   ] as const)
     it(`parses the socket "${socket}"`, () => {
-      const facts = seen({ socket: `${socket}\n` });
+      const facts = factsWith({ socket: `${socket}\n` });
       assert.deepEqual([facts.socket, facts.admin], [path, admin]);
     });
   it("reports the running binary, whatever its name", () => {
-    assert.equal(seen().program, "/usr/sbin/haproxy");
-    assert.equal(seen({ program: "/usr/bin/docker" }).program, "/usr/bin/docker");
-    assert.equal(seen({ program: "" }).program, "haproxy");
+    assert.equal(factsWith().program, "/usr/sbin/haproxy");
+    assert.equal(factsWith({ program: "/usr/bin/docker" }).program, "/usr/bin/docker");
+    assert.equal(factsWith({ program: "" }).program, "haproxy");
   });
   it("is not listening if ss prints only its header", () => {
-    assert.equal(seen().listening, true);
-    assert.equal(seen({ listening: "State  Recv-Q Send-Q Local Address:Port Peer Address:Port\n" }).listening, false);
-    assert.equal(seen({ listening: "sh: ss: not found\n" }).listening, false);
+    assert.equal(factsWith().listening, true);
+    assert.equal(
+      factsWith({ listening: "State  Recv-Q Send-Q Local Address:Port Peer Address:Port\n" }).listening,
+      false,
+    );
+    assert.equal(factsWith({ listening: "sh: ss: not found\n" }).listening, false);
   });
   it("has the addresses that the host resolves, and none for an unknown name", () =>
-    assert.deepEqual(seen({ aliases: "Master-1.example.com 192.168.55.12 fd00::12\nother.example.com\n" }).aliases, {
-      "master-1.example.com": ["192.168.55.12", "fd00::12"],
-      "other.example.com": [],
-    }));
+    assert.deepEqual(
+      factsWith({ aliases: "Master-1.example.com 192.168.55.12 fd00::12\nother.example.com\n" }).aliases,
+      {
+        "master-1.example.com": ["192.168.55.12", "fd00::12"],
+        "other.example.com": [],
+      },
+    ));
 });
 
 describe("detecting an edit that haproxy has not loaded", () => {
-  const parts = (written: number, kept: number | "", born: number | "" = startedAt): Record<string, Given> => ({
+  const parts = (written: number, kept: number | "", born: number | "" = startedAt): Record<string, FakePart> => ({
     born: `${born}\n`,
     "written:1": `${written}\n`,
     "kept:1": `${kept}\n`,
   });
-  const cases: [what: string, parts: Record<string, Given>, unloaded: boolean][] = [
+  const cases: [what: string, parts: Record<string, FakePart>, unloaded: boolean][] = [
     ["after the youngest process, with a copy kept for it", parts(probedAt, probedAt - 1), true],
     ["the copy was kept a minute before", parts(probedAt, probedAt - 60), true],
     [
@@ -143,10 +149,10 @@ describe("detecting an edit that haproxy has not loaded", () => {
     ["no process", parts(probedAt, probedAt, ""), false],
     ["a process of no age that could be told", parts(probedAt, probedAt, 0), false],
   ];
-  for (const [what, given, unloaded] of cases) it(what, () => assert.equal(seen(given).unloaded, unloaded));
+  for (const [what, given, unloaded] of cases) it(what, () => assert.equal(factsWith(given).unloaded, unloaded));
   it("checks every configuration file", () => {
     const second = { ...file(2, "/etc/haproxy/b.cfg"), "written:2": `${probedAt}\n`, "kept:2": `${probedAt}\n` };
-    assert.equal(seen(second).unloaded, true);
-    assert.equal(seen({ ...second, "written:2": `${startedAt - 9}\n` }).unloaded, false);
+    assert.equal(factsWith(second).unloaded, true);
+    assert.equal(factsWith({ ...second, "written:2": `${startedAt - 9}\n` }).unloaded, false);
   });
 });

@@ -2,17 +2,17 @@
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
-import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { type BalancerProbe, balancerProbe, portOfApi } from "../../../providers/cluster/haproxy/probe.ts";
+import { type BalancerFacts, parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { type BalancerProbeOptions, balancerProbe, portOfApi } from "../../../providers/cluster/haproxy/probe.ts";
 import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { balancerProbeOptions } from "../../../providers/engine/model/pools.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
-import { PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
+import { FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
 import { changeWithout, master } from "../../support/world.ts";
 
-const asked: BalancerProbe = {
+const probeOptions: BalancerProbeOptions = {
   config: "/etc/haproxy/haproxy.cfg",
   service: "haproxy",
   api: "192.168.55.5:8443",
@@ -20,14 +20,14 @@ const asked: BalancerProbe = {
   names: [],
 };
 
-let host: PlayedHost;
-const hosts: PlayedHost[] = [];
+let host: FakeShellHost;
+const hosts: FakeShellHost[] = [];
 after(() => hosts.forEach((host) => host.remove()));
-beforeEach(() => fresh());
+beforeEach(() => createHost());
 
 /** Creates a host whose fake haproxy prints its arguments and environment. The other fake programs print nothing. */
-function fresh(more: readonly string[] = ["bash"]): void {
-  host = new PlayedHost(more);
+function createHost(more: readonly string[] = ["bash"]): void {
+  host = new FakeShellHost(more);
   hosts.push(host);
   unitRunsAs("0");
   for (const name of ["ss", "curl", "ps", "getent"]) host.fake(name, ":");
@@ -39,12 +39,12 @@ function fresh(more: readonly string[] = ["bash"]): void {
 const unitRunsAs = (pid: string): void =>
   host.unit({ LoadState: "loaded", ActiveState: "active", CanReload: "yes", MainPID: pid });
 /** Starts a fake haproxy with these arguments. Its working folder defaults to the host's folder. */
-const startHaproxy = (words: readonly string[], options: Parameters<PlayedHost["process"]>[1] = {}): void =>
+const startHaproxy = (args: readonly string[], options: Parameters<FakeShellHost["process"]>[1] = {}): void =>
   unitRunsAs(
-    host.process(["/usr/sbin/haproxy", ...words], { exe: host.at("sbin/haproxy"), cwd: host.folder, ...options }),
+    host.process(["/usr/sbin/haproxy", ...args], { exe: host.at("sbin/haproxy"), cwd: host.folder, ...options }),
   );
 
-interface ProbeAnswer {
+interface ProbeResult {
   readonly facts: BalancerFacts;
   /** The paths of the files, in order, relative to the host's folder. */
   readonly paths: readonly string[];
@@ -52,23 +52,23 @@ interface ProbeAnswer {
   readonly check: readonly string[];
   part(name: string): string;
 }
-async function probeBalancer(over: Partial<BalancerProbe> = {}, shell = "dash"): Promise<ProbeAnswer> {
-  const options = { ...asked, config: host.at("haproxy.cfg"), ...over };
+async function probeBalancer(overrides: Partial<BalancerProbeOptions> = {}, shell = "dash"): Promise<ProbeResult> {
+  const options = { ...probeOptions, config: host.at("haproxy.cfg"), ...overrides };
   const { code, stdout, stderr } = await host.run(balancerProbe(options), shell);
   assert.deepEqual([code, stderr.replace(/.*\/proc\/0\/cmdline.*\n/, "")], [0, ""]);
   const parts = parseFramedOutput(stdout);
   const part = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString();
-  const facts = balancerFacts(stdout, options.config);
+  const facts = parseBalancerFacts(stdout, options.config);
   const paths = [...parts.keys()]
     .filter((name) => name.startsWith("path:"))
     .map((name) => part(name).replace(`${host.folder}/`, ""));
   return { facts, paths, check: part("valid").trimEnd().split("\n"), part };
 }
-const checked = (seen: ProbeAnswer): readonly string[] =>
-  seen.check
+const checkArguments = (result: ProbeResult): readonly string[] =>
+  result.check
     .slice(
       0,
-      seen.check.findIndex((line) => line.includes("=")),
+      result.check.findIndex((line) => line.includes("=")),
     )
     .map((word) => word.replace(`${host.folder}/`, ""));
 
@@ -76,14 +76,14 @@ describe("the script", () => {
   for (const shell of shells)
     it(`is valid syntax for ${shell}, whatever the settings contain`, () => {
       const odd = {
-        ...asked,
+        ...probeOptions,
         config: "/a b/$(x)'.cfg",
         service: "haproxy@x",
         api: "[fd00::5]:443",
         names: ["a.example.com"],
       };
-      for (const options of [asked, odd, { ...asked, api: "api.example.com:443" }])
-        assert.equal(syntaxOf(balancerProbe(options), shell), "");
+      for (const options of [probeOptions, odd, { ...probeOptions, api: "api.example.com:443" }])
+        assert.equal(syntaxErrorsOf(balancerProbe(options), shell), "");
     });
   it("extracts the port from host:port", () => {
     for (const [api, port] of [
@@ -108,7 +108,7 @@ describe("the script", () => {
       ),
     );
     assert.deepEqual([...names].sort(), ["m0.example.com", "m3.example.com"]);
-    assert.deepEqual({ ...rest, names: [] }, asked);
+    assert.deepEqual({ ...rest, names: [] }, probeOptions);
   });
 });
 
@@ -142,15 +142,15 @@ for (const shell of shells)
       ["blanks around it", ["-f", " a b.cfg "], [" a b.cfg "], []],
       ["an absolute one", ["-f", "/dev/null"], ["/dev/null"], []],
     ];
-    for (const [what, words, paths, options] of cases)
+    for (const [what, args, paths, options] of cases)
       it(what, async () => {
         for (const path of paths.filter((path) => !path.startsWith("/"))) host.file(path, `# ${path}\n`);
-        startHaproxy(words);
-        const seen = await probeBalancer({ config: host.at(paths[0] ?? "") }, shell);
-        assert.deepEqual([seen.paths, seen.facts.options], [paths, options]);
-        assert.deepEqual(checked(seen), ["-c", ...options, ...paths.flatMap((path) => ["-f", path])]);
-        assert.equal(seen.facts.program, host.at("sbin/haproxy"));
-        assert.equal(seen.facts.workers, words.includes("-Ws"));
+        startHaproxy(args);
+        const result = await probeBalancer({ config: host.at(paths[0] ?? "") }, shell);
+        assert.deepEqual([result.paths, result.facts.options], [paths, options]);
+        assert.deepEqual(checkArguments(result), ["-c", ...options, ...paths.flatMap((path) => ["-f", path])]);
+        assert.equal(result.facts.program, host.at("sbin/haproxy"));
+        assert.equal(result.facts.workers, args.includes("-Ws"));
       });
     it("expands a folder to its *.cfg files in byte order, without hidden files and subfolders", async () => {
       for (const path of [
@@ -164,23 +164,23 @@ for (const shell of shells)
       ])
         host.file(path, "#\n");
       startHaproxy(["-f", "conf.d/", "-f", "z.cfg"]);
-      const seen = await probeBalancer({ config: host.at("conf.d") }, shell);
-      assert.deepEqual(seen.paths, ["conf.d/10 a.cfg", "conf.d/B.cfg", "conf.d/b.cfg", "z.cfg"]);
-      assert.equal(seen.facts.config.files.length, 4);
+      const result = await probeBalancer({ config: host.at("conf.d") }, shell);
+      assert.deepEqual(result.paths, ["conf.d/10 a.cfg", "conf.d/B.cfg", "conf.d/b.cfg", "z.cfg"]);
+      assert.equal(result.facts.config.files.length, 4);
     });
     it("resolves relative files against -C, and passes -C to the check", async () => {
       host.file("etc/a.cfg", "#\n");
       startHaproxy(["-C", "etc", "-f", "a.cfg"]);
-      const seen = await probeBalancer({ config: host.at("etc/a.cfg") }, shell);
-      assert.deepEqual([seen.paths, seen.facts.options], [["etc/a.cfg"], ["-C", "etc"]]);
+      const result = await probeBalancer({ config: host.at("etc/a.cfg") }, shell);
+      assert.deepEqual([result.paths, result.facts.options], [["etc/a.cfg"], ["-C", "etc"]]);
       startHaproxy(["-C", host.at("etc"), "-f", "a.cfg"], { cwd: "/" });
       assert.deepEqual((await probeBalancer({ config: host.at("etc/a.cfg") }, shell)).paths, ["etc/a.cfg"]);
     });
     it("uses the declared file and the haproxy on PATH if no process is running", async () => {
       host.file("haproxy.cfg", "#\n");
-      const seen = await probeBalancer({}, shell);
-      assert.deepEqual([seen.paths, seen.facts.program, seen.facts.options], [["haproxy.cfg"], "haproxy", []]);
-      assert.deepEqual(checked(seen), ["-c", "-f", "haproxy.cfg"]);
+      const result = await probeBalancer({}, shell);
+      assert.deepEqual([result.paths, result.facts.program, result.facts.options], [["haproxy.cfg"], "haproxy", []]);
+      assert.deepEqual(checkArguments(result), ["-c", "-f", "haproxy.cfg"]);
     });
   });
 
@@ -189,8 +189,8 @@ describe("the binary", () => {
     host.file("a.cfg", "#\n");
     host.fake("sbin/haproxy-systemd-wrapper", "exit 9");
     startHaproxy(["-f", "a.cfg", "-p", "/run/haproxy.pid"], { exe: host.at("sbin/haproxy-systemd-wrapper") });
-    const seen = await probeBalancer({ config: host.at("a.cfg") });
-    assert.deepEqual([seen.facts.program, seen.facts.valid], [host.at("sbin/haproxy"), true]);
+    const result = await probeBalancer({ config: host.at("a.cfg") });
+    assert.deepEqual([result.facts.program, result.facts.valid], [host.at("sbin/haproxy"), true]);
   });
   it("is found after an update has replaced it", async () => {
     host.file("a.cfg", "#\n");
@@ -231,7 +231,7 @@ describe("the environment of the configuration check", () => {
     assert.doesNotMatch(check.join("\n"), /MWORKER|CFGFILES|PROCESSES|NOTIFY|WATCHDOG|LISTEN_|de_DE|not a name/);
   });
   it("is the script's own environment if bash is missing", async () => {
-    fresh([]);
+    createHost([]);
     host.file("a.cfg", "#\n");
     startHaproxy(["-f", "a.cfg"], { environ });
     const { check } = await probeBalancer({ config: host.at("a.cfg") });
@@ -290,7 +290,7 @@ describe("the configuration files", () => {
 });
 
 describe("the start time of the unit's newest process", () => {
-  const born = async (table: (main: string) => readonly string[]): Promise<number | undefined> => {
+  const processAge = async (table: (main: string) => readonly string[]): Promise<number | undefined> => {
     host.file("haproxy.cfg", "#\n");
     startHaproxy(["-f", "haproxy.cfg"]);
     const main = host.process(["haproxy", "-f", "haproxy.cfg"], { exe: host.at("sbin/haproxy"), cwd: host.folder });
@@ -298,17 +298,17 @@ describe("the start time of the unit's newest process", () => {
     const text = (await probeBalancer()).part("born").trim();
     return text === "0" ? undefined : Math.round(Date.now() / 1000 - Number(text));
   };
-  const near = (age: number | undefined, seconds: number): void =>
+  const assertNear = (age: number | undefined, seconds: number): void =>
     assert.ok(age !== undefined && Math.abs(age - seconds) <= 2, `${age} is not ${seconds}`);
   it("includes workers and their children, but not unrelated processes", async () =>
-    near(
-      await born((main) => ["1 0 9000", `${main} 1 5000`, `81 ${main} 300`, "82 81 120", "90 1 3", "91 90 2"]),
+    assertNear(
+      await processAge((main) => ["1 0 9000", `${main} 1 5000`, `81 ${main} 300`, "82 81 120", "90 1 3", "91 90 2"]),
       120,
     ));
   it("is that of the main process if it has no workers", async () =>
-    near(await born((main) => ["1 0 9000", `${main} 1 5000`, "90 1 3"]), 5000));
+    assertNear(await processAge((main) => ["1 0 9000", `${main} 1 5000`, "90 1 3"]), 5000));
   it("is unknown if the main process does not exist", async () =>
-    assert.equal(await born(() => ["1 0 9000", "90 1 3"]), undefined));
+    assert.equal(await processAge(() => ["1 0 9000", "90 1 3"]), undefined));
 });
 
 describe("the stats socket", () => {
@@ -333,16 +333,16 @@ describe("the stats socket", () => {
       host.file("a.cfg", "global\n");
       host.file("haproxy.cfg", `global\n${lines.map((line) => `    ${line}`).join("\n")}`);
       startHaproxy(["-f", "a.cfg", "-f", "haproxy.cfg"]);
-      const seen = await probeBalancer();
-      assert.equal(seen.part("socket").trim(), socket);
+      const result = await probeBalancer();
+      assert.equal(result.part("socket").trim(), socket);
     });
 
   it("gives no statistics without socat or Python, and reports why", async () => {
     host.file("haproxy.cfg", `global\n    stats socket ${host.at("s")} level admin\n`);
     startHaproxy(["-f", "haproxy.cfg"]);
-    const seen = await probeBalancer();
-    assert.deepEqual([seen.facts.stats, seen.facts.admin], [undefined, true]);
-    assert.equal(seen.part("stats"), "neither socat nor python is on this host\n");
+    const result = await probeBalancer();
+    assert.deepEqual([result.facts.stats, result.facts.admin], [undefined, true]);
+    assert.equal(result.part("stats"), "neither socat nor python is on this host\n");
   });
 });
 

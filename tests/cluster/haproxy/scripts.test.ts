@@ -7,16 +7,16 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
 import {
-  type BalancerProof,
+  type BalancerVerification,
   type ExpectedServer,
   type ServerDrain,
   balancerExitCodes,
   drainScript,
-  proofScript,
+  verifyBalancerScript,
   reloadScript,
-  tellScript,
+  runtimeCommandsScript,
 } from "../../../providers/cluster/haproxy/scripts.ts";
-import { type Answer, PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
+import { type FakeHostResult, FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/haproxy/${name}`, import.meta.url), "utf8");
@@ -24,15 +24,15 @@ const [api, section] = ["192.168.55.5:8443", "backend atomic-openshift-api"];
 const line = (server: string) => ({ section, server });
 const [m0, m1, m3] = [line("master0"), line("master1"), line("master3")];
 
-let host: PlayedHost;
-const hosts: PlayedHost[] = [];
+let host: FakeShellHost;
+const hosts: FakeShellHost[] = [];
 after(() => hosts.forEach((host) => host.remove()));
 beforeEach(() => {
-  host = new PlayedHost();
+  host = new FakeShellHost();
   hosts.push(host);
   host.clock();
 });
-const orders = (): string[] => host.read("orders").split("\n").filter(Boolean);
+const sentCommands = (): string[] => host.read("orders").split("\n").filter(Boolean);
 const states = (state: string, ...servers: { server: string }[]): string[] =>
   servers.map(({ server }) => `set server atomic-openshift-api/${server} state ${state}`);
 
@@ -54,26 +54,40 @@ const row = (server: string, values: Readonly<Record<string, string | number>> =
 const rows = (...lines: readonly string[]): string => [header, ...lines, "", ""].join("\n");
 
 describe("every script", () => {
-  const odd = "it's $(x) `y`\n";
-  const drain: ServerDrain = { socket: odd, peers: [odd], out: [odd], back: [odd], then: [odd], seconds: 1, still: 1 };
-  const proof: BalancerProof = {
+  const awkwardText = "it's $(x) `y`\n";
+  const drain: ServerDrain = {
+    socket: awkwardText,
+    peers: [awkwardText],
+    out: [awkwardText],
+    back: [awkwardText],
+    then: [awkwardText],
+    seconds: 1,
+    still: 1,
+  };
+  const verification: BalancerVerification = {
     service: "haproxy@x",
     api: "[fd00::5]:443",
     address: "fd00::5",
-    socket: odd,
-    wanted: [{ be: "up", server: line(odd) }],
+    socket: awkwardText,
+    wanted: [{ be: "up", server: line(awkwardText) }],
     seconds: 1,
     first: { script: reloadScript("haproxy", true), reloads: true },
   };
   for (const shell of shells)
     it(`is valid syntax for ${shell}, whatever its arguments contain`, () => {
-      const scripts = [drainScript(drain), tellScript(odd, [odd]), proofScript(proof), reloadScript("h@x", false)];
-      for (const script of scripts) assert.equal(syntaxOf(script, shell), "");
+      const scripts = [
+        drainScript(drain),
+        runtimeCommandsScript(awkwardText, [awkwardText]),
+        verifyBalancerScript(verification),
+        reloadScript("h@x", false),
+      ];
+      for (const script of scripts) assert.equal(syntaxErrorsOf(script, shell), "");
     });
 });
 
-describe("tellScript", () => {
-  const answerTo = (...lines: readonly string[]): Promise<Answer> => host.run(tellScript("/run/my haproxy/s", lines));
+describe("runtimeCommandsScript", () => {
+  const sendCommands = (...lines: readonly string[]): Promise<FakeHostResult> =>
+    host.run(runtimeCommandsScript("/run/my haproxy/s", lines));
   for (const [release, answer] of [
     ["1.5", fixture("set-server-1.5.txt")],
     ["2.6", fixture("set-server-2.6.txt")],
@@ -81,12 +95,12 @@ describe("tellScript", () => {
     it(`sends each command to the socket in order; ${release} responds with an empty line`, async () => {
       host.file("ok", answer);
       host.socket("", 'set*) cat "$HERE/ok" ;;');
-      assert.deepEqual(await answerTo("set server a/b state ready", "set server a/c state ready"), {
+      assert.deepEqual(await sendCommands("set server a/b state ready", "set server a/c state ready"), {
         code: 0,
         stdout: "",
         stderr: "",
       });
-      assert.deepEqual(orders(), ["set server a/b state ready", "set server a/c state ready"]);
+      assert.deepEqual(sentCommands(), ["set server a/b state ready", "set server a/c state ready"]);
       assert.match(host.read("socat"), /^-t 5 stdio UNIX-CONNECT:\/run\/my haproxy\/s$/m);
     });
   for (const refusal of [
@@ -100,16 +114,16 @@ describe("tellScript", () => {
     it(`stops at a rejected command: ${refusal}`, async () => {
       host.file("no", fixture(refusal));
       host.socket("", '*b*) cat "$HERE/no" ;;');
-      const { code, stdout } = await answerTo("order a", "order b", "order c");
+      const { code, stdout } = await sendCommands("order a", "order b", "order c");
       assert.equal(code, balancerExitCodes.refused);
-      assert.deepEqual(orders(), ["order a", "order b"]);
+      assert.deepEqual(sentCommands(), ["order a", "order b"]);
       const [first = "", ...more] = stdout.trimEnd().split("\n");
       assert.equal(first, `haproxy was told: order b; it said: ${fixture(refusal).split("\n")[0] ?? ""}`);
       assert.ok(more.length < 5);
     });
   it("fails if the socket does not respond", async () => {
     host.fake("socat", 'echo "socat: E connect: Connection refused" >&2; exit 1');
-    const { code, stdout } = await answerTo("order a");
+    const { code, stdout } = await sendCommands("order a");
     assert.deepEqual(
       [code, stdout],
       [87, "haproxy was told: order a; it said: socat: E connect: Connection refused\n"],
@@ -117,25 +131,25 @@ describe("tellScript", () => {
   });
   it("fails if the client fails without any output", async () => {
     host.fake("socat", "exit 1");
-    assert.deepEqual((await answerTo("order a")).code, 87);
+    assert.deepEqual((await sendCommands("order a")).code, 87);
   });
   it("reports that neither socat nor Python is installed", async () =>
-    assert.match((await answerTo("order a")).stdout, /it said: neither socat nor python is on this host/));
+    assert.match((await sendCommands("order a")).stdout, /it said: neither socat nor python is on this host/));
 });
 
 describe("drainScript", () => {
   const peers = ["192.168.55.21:8443"];
   const drain = (
-    over: Partial<ServerDrain> & { servers?: { section: string; server: string }[] } = {},
+    overrides: Partial<ServerDrain> & { servers?: { section: string; server: string }[] } = {},
     shell?: string,
   ) => {
-    const { servers = [m3], ...more } = over;
+    const { servers = [m3], ...more } = overrides;
     const all = { socket: "/run/s", peers, out: states("drain", ...servers), back: states("ready", ...servers) };
     return host.run(drainScript({ ...all, then: [], seconds: 60, still: 60, ...more }), shell);
   };
-  const lines = ({ stdout }: Answer): string[] => stdout.split("\n").filter(Boolean);
+  const lines = ({ stdout }: FakeHostResult): string[] => stdout.split("\n").filter(Boolean);
   /** Sets the number of connections that the fake ss reports at each second. */
-  const falling = (...counts: readonly number[]): void => {
+  const fakeConnections = (...counts: readonly number[]): void => {
     const list = (n: number) => `Recv-Q Send-Q Local Peer\n${"0 0 192.168.55.5:40000 192.168.55.21:8443\n".repeat(n)}`;
     counts.forEach((count, at) => host.file(`open.${at}`, list(count)));
     host.file("open", list(counts[0] ?? 0));
@@ -146,17 +160,17 @@ describe("drainScript", () => {
 
   for (const shell of shells)
     it(`prints the number of connections when it changes, and stops at zero (${shell})`, async () => {
-      falling(3, 3, 1, 0);
+      fakeConnections(3, 3, 1, 0);
       const answer = await drain({}, shell);
       assert.deepEqual(
         [answer.code, lines(answer), answer.stderr],
         [0, ["sessions 3 0", "sessions 1 2", "sessions 0 3"], ""],
       );
-      assert.deepEqual(orders(), states("drain", m3));
+      assert.deepEqual(sentCommands(), states("drain", m3));
       assert.match(host.read("asked"), /^-tn state established \( dst 192\.168\.55\.21:8443 \)$/m);
     });
   it("counts the connections to all servers, by address and port", async () => {
-    falling(1, 0);
+    fakeConnections(1, 0);
     await drain({ peers: ["192.168.55.21:8443", "[fd00::21]:443"] });
     assert.match(
       host.read("asked"),
@@ -164,33 +178,33 @@ describe("drainScript", () => {
     );
   });
   it("sends no commands if a reload has already removed the server", async () => {
-    falling(2, 0);
+    fakeConnections(2, 0);
     assert.deepEqual(lines(await drain({ socket: "", servers: [] })), ["sessions 2 0", "sessions 0 1"]);
-    assert.deepEqual(orders(), []);
+    assert.deepEqual(sentCommands(), []);
   });
   it("finishes at once if there are no connections", async () => {
-    falling(0);
+    fakeConnections(0);
     assert.deepEqual(lines(await drain({ then: states("maint", m3) })), ["sessions 0 0"]);
-    assert.deepEqual(orders(), [...states("drain", m3), ...states("maint", m3)]);
+    assert.deepEqual(sentCommands(), [...states("drain", m3), ...states("maint", m3)]);
   });
   it("stops waiting when no session has closed for a while", async () => {
-    falling(5, 4, 4, 2);
+    fakeConnections(5, 4, 4, 2);
     assert.deepEqual(lines(await drain({ still: 6 })), ["sessions 5 0", "sessions 4 1", "sessions 2 3"]);
     assert.equal(host.read("asked").trimEnd().split("\n").length, 10);
   });
   it("prints a line every ten seconds, and continues with the next commands after the timeout", async () => {
-    falling(2);
+    fakeConnections(2);
     const answer = await drain({ seconds: 25, then: states("maint", m3) });
     assert.deepEqual([answer.code, lines(answer)], [0, ["sessions 2 0", "sessions 2 10", "sessions 2 20"]]);
-    assert.deepEqual(orders(), [...states("drain", m3), ...states("maint", m3)]);
+    assert.deepEqual(sentCommands(), [...states("drain", m3), ...states("maint", m3)]);
     assert.equal(host.read("asked").trimEnd().split("\n").length, 26);
   });
   it("checks once if the timeout is zero", async () => {
-    falling(2);
+    fakeConnections(2);
     assert.deepEqual(lines(await drain({ seconds: 0 })), ["sessions 2 0"]);
   });
   it("exits with 87 at a rejected command, undoes the earlier ones, and does not wait", async () => {
-    falling(2);
+    fakeConnections(2);
     host.file("no", fixture("disable-server-unknown.txt"));
     host.socket(rows(row("master3")), '*master3*drain) cat "$HERE/no" ;;');
     const { code, stdout } = await drain({ servers: [m1, m3] });
@@ -199,26 +213,26 @@ describe("drainScript", () => {
       stdout,
       /^haproxy was told: set server atomic-openshift-api\/master3 state drain; it said: No such server\./,
     );
-    assert.deepEqual(orders(), [...states("drain", m1, m3), ...states("ready", m1, m3)]);
+    assert.deepEqual(sentCommands(), [...states("drain", m1, m3), ...states("ready", m1, m3)]);
   });
   it("undoes nothing if a command after the wait is rejected", async () => {
-    falling(0);
+    fakeConnections(0);
     host.socket(rows(row("master3")), "*maint) echo no ;;");
     const { code, stdout } = await drain({ then: states("maint", m3) });
     assert.deepEqual(
       [code, stdout.split("\n")[1]],
       [87, "haproxy was told: set server atomic-openshift-api/master3 state maint; it said: no"],
     );
-    assert.deepEqual(orders(), states("drain", m3).concat(states("maint", m3)));
+    assert.deepEqual(sentCommands(), states("drain", m3).concat(states("maint", m3)));
   });
   it("reports an unknown number and waits until the timeout if ss fails", async () => {
-    falling(3);
+    fakeConnections(3);
     host.clock('[ "$now" != 2 ] || printf "#!/bin/sh\\nexit 1\\n" >"$HERE/bin/ss"');
     const answer = await drain({ seconds: 14 });
     assert.deepEqual([answer.code, lines(answer)], [0, ["sessions 3 0", "sessions unknown 2", "sessions unknown 12"]]);
   });
   it("fails before waiting if the socket does not respond", async () => {
-    falling(3);
+    fakeConnections(3);
     host.fake("socat", "exit 1");
     const { code, stdout } = await drain();
     assert.deepEqual(
@@ -235,7 +249,7 @@ describe("reloadScript", () => {
     shows: Readonly<Record<string, string>>,
     does?: string,
     shell?: string,
-  ): Promise<Answer> => {
+  ): Promise<FakeHostResult> => {
     host.unit({ ActiveState: "active", CanReload: "yes", ...shows }, does);
     host.fake("journalctl", 'echo "journal of $*"');
     return host.run(reloadScript("haproxy", restart), shell);
@@ -265,7 +279,7 @@ describe("reloadScript", () => {
   });
 });
 
-describe("proofScript", () => {
+describe("verifyBalancerScript", () => {
   const up: ExpectedServer[] = [
     { be: "up", server: m0 },
     { be: "up", server: m1 },
@@ -279,9 +293,9 @@ describe("proofScript", () => {
     host.socket(rows(...good));
   };
   beforeEach(healthy);
-  const proved = (over: Partial<BalancerProof> = {}, shell?: string): Promise<Answer> =>
+  const verify = (overrides: Partial<BalancerVerification> = {}, shell?: string): Promise<FakeHostResult> =>
     host.run(
-      proofScript({
+      verifyBalancerScript({
         service: "haproxy",
         api,
         address: "192.0.2.5",
@@ -289,7 +303,7 @@ describe("proofScript", () => {
         wanted: up,
         seconds: 3,
         first: { script: "", reloads: false },
-        ...over,
+        ...overrides,
       }),
       shell,
     );
@@ -297,30 +311,30 @@ describe("proofScript", () => {
 
   for (const shell of shells)
     it(`prints nothing and does not wait if the state is already correct (${shell})`, async () => {
-      assert.deepEqual(await proved({}, shell), { code: 0, stdout: "", stderr: "" });
-      assert.deepEqual([orders(), waited()], [["show stat"], 0]);
+      assert.deepEqual(await verify({}, shell), { code: 0, stdout: "", stderr: "" });
+      assert.deepEqual([sentCommands(), waited()], [["show stat"], 0]);
     });
   describe("on the standby of a keepalived pair", () => {
     const standby = { api: "192.168.55.7:8443", standbyFor: "192.168.55.7" };
     beforeEach(() => void host.fake("ip", "echo 192.168.55.7 dev eth0"));
     it("checks the API only after the virtual IP has moved to this host", async () => {
       host.fake("curl", "printf 'no\\n503'");
-      assert.deepEqual(await proved(standby), { code: 0, stdout: "", stderr: "" });
+      assert.deepEqual(await verify(standby), { code: 0, stdout: "", stderr: "" });
       host.fake("ip", "echo local 192.168.55.7 dev lo");
-      assert.match((await proved(standby)).stdout, /HTTP 503/);
+      assert.match((await verify(standby)).stdout, /HTTP 503/);
     });
     it("still checks the standby's own servers and listening socket", async () => {
       host.fake("ss", "echo State; case $2 in sport*) echo LISTEN ;; esac");
-      assert.equal((await proved(standby)).stdout, "nothing listens at 192.168.55.7, port 8443\n");
+      assert.equal((await verify(standby)).stdout, "nothing listens at 192.168.55.7, port 8443\n");
       host.socket(rows(row("master0"), row("master1", { status: "DOWN" })));
-      assert.match((await proved(standby)).stdout, /master1 is DOWN/);
+      assert.match((await verify(standby)).stdout, /master1 is DOWN/);
     });
   });
   it("polls until the state is correct", async () => {
     host.file("better", rows(...good));
     host.socket(rows(row("master0", { status: "DOWN" }), row("master1")));
     host.clock('[ "$now" != 2 ] || mv "$HERE/better" "$HERE/stat"');
-    assert.deepEqual([(await proved()).code, waited()], [0, 2]);
+    assert.deepEqual([(await verify()).code, waited()], [0, 2]);
   });
 
   const stats =
@@ -328,7 +342,7 @@ describe("proofScript", () => {
     (): void =>
       host.socket(rows(...lines));
   const fake = (name: string, script: string) => (): void => void host.fake(name, script);
-  const cases: [reason: string, make: () => void, over?: Partial<BalancerProof>][] = [
+  const cases: [reason: string, make: () => void, over?: Partial<BalancerVerification>][] = [
     ["the unit is failed", () => host.unit({ ActiveState: "failed", MainPID: "0" })],
     ["the unit is activating", () => host.unit({ ActiveState: "activating", MainPID: "77" })],
     ["nothing listens on port 8443", fake("ss", "echo State")],
@@ -379,10 +393,10 @@ describe("proofScript", () => {
     ["no process was started by the reload", fake("ps", "echo 1 0 9"), { first: { script: ":", reloads: true } }],
   ];
   for (const shell of shells)
-    for (const [reason, make, over] of cases)
+    for (const [reason, make, overrides] of cases)
       it(`${reason} (${shell})`, async () => {
         make();
-        assert.deepEqual(await proved({ seconds: 1, ...over }, shell), {
+        assert.deepEqual(await verify({ seconds: 1, ...overrides }, shell), {
           code: balancerExitCodes.unproved,
           stdout: `${reason}\n`,
           stderr: "",
@@ -392,7 +406,7 @@ describe("proofScript", () => {
 
   it("reports every server that is in the wrong state", async () => {
     host.socket(rows(row("master0", { status: "DOWN" }), row("master3")));
-    const { stdout } = await proved({ wanted: [...up, { be: "gone", server: m3 }] });
+    const { stdout } = await verify({ wanted: [...up, { be: "gone", server: m3 }] });
     assert.equal(
       stdout,
       ["/master0 is DOWN", "/master1 is not there", "/master3 is still there"]
@@ -402,7 +416,7 @@ describe("proofScript", () => {
   });
   it("accepts a draining server or one in maintenance as out", async () => {
     host.socket(rows(row("master0", { status: "DRAIN" }), row("master1", { status: "MAINT" })));
-    assert.equal((await proved({ wanted: [m0, m1].map((server) => ({ be: "out", server })) })).code, 0);
+    assert.equal((await verify({ wanted: [m0, m1].map((server) => ({ be: "out", server })) })).code, 0);
   });
   it("accepts a server without a health check, or one that tracks another, as up", async () => {
     host.socket(
@@ -411,38 +425,40 @@ describe("proofScript", () => {
         row("master1", { status: "UP (via other/m1)", check_status: "" }),
       ),
     );
-    assert.equal((await proved()).code, 0);
+    assert.equal((await verify()).code, 0);
   });
   it("checks only the API if there is no stats socket", async () => {
     host.fake("socat", "exit 1");
-    assert.equal((await proved({ socket: "" })).code, 0);
+    assert.equal((await verify({ socket: "" })).code, 0);
     host.fake("curl", "printf 'no\\n503'");
-    assert.equal((await proved({ socket: "" })).code, balancerExitCodes.unproved);
+    assert.equal((await verify({ socket: "" })).code, balancerExitCodes.unproved);
   });
   it("queries the API at the given address", async () => {
     host.fake("curl", `printf '%s\\n' "$@" >"$HERE/curl"; printf 'ok\\n200'`);
-    await proved({ api: "[fd00::5]:443" });
+    await verify({ api: "[fd00::5]:443" });
     assert.match(host.read("curl"), /^https:\/\/\[fd00::5\]:443\/healthz\/ready$/m);
   });
   it("requires a new process after a reload, and counts only the unit's own processes", async () => {
-    assert.equal((await proved({ first: { script: ":", reloads: true } })).code, 0);
+    assert.equal((await verify({ first: { script: ":", reloads: true } })).code, 0);
     host.fake("ps", 'echo "77 1 5000"; echo "99 1 0"');
-    assert.equal((await proved({ first: { script: ":", reloads: true } })).code, balancerExitCodes.unproved);
+    assert.equal((await verify({ first: { script: ":", reloads: true } })).code, balancerExitCodes.unproved);
   });
 
   it("applies the change first, and stops if that fails", async () => {
     host.unit({ ActiveState: "active", MainPID: "77", CanReload: "yes" }, "echo no; exit 1");
-    const { code, stdout } = await proved({ first: { script: reloadScript("haproxy", false), reloads: true } });
-    assert.deepEqual([code, stdout, orders()], [balancerExitCodes.reload, "systemctl reload haproxy: no\n", []]);
+    const { code, stdout } = await verify({ first: { script: reloadScript("haproxy", false), reloads: true } });
+    assert.deepEqual([code, stdout, sentCommands()], [balancerExitCodes.reload, "systemctl reload haproxy: no\n", []]);
     host.socket(rows(...good), "*ready) echo Permission denied ;;");
-    const refused = await proved({ first: { script: tellScript("/run/s", states("ready", m1)), reloads: false } });
-    assert.deepEqual([refused.code, orders()], [balancerExitCodes.refused, states("ready", m1)]);
+    const refused = await verify({
+      first: { script: runtimeCommandsScript("/run/s", states("ready", m1)), reloads: false },
+    });
+    assert.deepEqual([refused.code, sentCommands()], [balancerExitCodes.refused, states("ready", m1)]);
   });
   it("sends commands, reloads and verifies in one script", async () => {
-    const script = `${tellScript("/run/s", states("ready", m1))}\n${reloadScript("haproxy", false)}`;
-    assert.equal((await proved({ first: { script, reloads: true } })).code, 0);
+    const script = `${runtimeCommandsScript("/run/s", states("ready", m1))}\n${reloadScript("haproxy", false)}`;
+    assert.equal((await verify({ first: { script, reloads: true } })).code, 0);
     assert.deepEqual(
-      [orders(), host.read("told")],
+      [sentCommands(), host.read("told")],
       [[...states("ready", m1), "show stat"], "reload haproxy.service\n"],
     );
   });
@@ -476,7 +492,7 @@ describe("proofScript", () => {
     it(`reads ${file}`, async () => {
       host.socket(fixture(file));
       const wanted = Object.keys(servers).map((server): ExpectedServer => ({ be: "up", server: line(server) }));
-      const { stdout } = await proved({ wanted, seconds: 0 });
+      const { stdout } = await verify({ wanted, seconds: 0 });
       assert.equal(
         stdout,
         Object.entries(servers)

@@ -1,7 +1,7 @@
 /** Tests which pools lead to a master's API, and which would be unavailable while that API restarts. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { servedAlone } from "../../../providers/cluster/haproxy/server-state.ts";
+import { sectionsServedOnlyBy } from "../../../providers/cluster/haproxy/server-state.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { sniNamesFor } from "../../../providers/formats/haproxy/binds.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
@@ -25,16 +25,16 @@ describe("a server line without a port uses the port that the client connected t
       `${api}listen apps\n${ports.map((port) => `    bind *:${port}\n`).join("")}    server master-1 192.0.2.11 check port 80\n`,
     );
   it("the router's pool is not an API pool", () => {
-    assert.deepEqual(servedAlone(config([80, 443]), host, [three]), []);
+    assert.deepEqual(sectionsServedOnlyBy(config([80, 443]), host, [three]), []);
     assert.equal(apiLines(config([80, 443]), host).length, 1);
   });
   it("a pool that binds the API's port is an API pool", () =>
-    assert.deepEqual(servedAlone(config([8443]), host, [three]), ["listen apps"]));
+    assert.deepEqual(sectionsServedOnlyBy(config([8443]), host, [three]), ["listen apps"]));
 });
 
 it("two lines with the same name are two servers", () => {
   const config = configOf(api.replace("server master-3", "server master-2"));
-  assert.deepEqual(servedAlone(config, host, [three]), []);
+  assert.deepEqual(sectionsServedOnlyBy(config, host, [three]), []);
   assert.deepEqual(
     dropHostServers(config, three).dropped.map(({ line }) => line),
     [5],

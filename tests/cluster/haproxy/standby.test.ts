@@ -1,34 +1,36 @@
 /** Tests a haproxy that binds the virtual IP of a keepalived pair: where it is probed, and what Preflight reports. */
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import { askAtApiPort } from "../../../providers/engine/model/api-ports.ts";
-import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { sharedAddressShell, standbyShell } from "../../../providers/cluster/haproxy/standby.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { probeBalancerApi } from "../../../providers/engine/model/api-ports.ts";
+import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { virtualIpShell, standbyShell } from "../../../providers/cluster/haproxy/standby.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { preflightTexts } from "../../support/preflight.ts";
 import {
-  type Given,
+  type FakePart,
   balancerParts,
   haproxyText,
   mastersOf,
-  probed,
+  probeOutput,
   removalPlanOf,
-  swap,
+  replaceOrThrow,
   withBalancer,
 } from "../../support/world.ts";
 
 const [name, shared] = ["lb-0.example.com", "192.168.55.7:8443"];
-const silent = { through: "healthz/ready\n\n000\n" };
+const noResponse = { through: "healthz/ready\n\n000\n" };
 const standby = { standby: "192.168.55.7\n" };
 
 /** @param places for each address, the parts that differ from a healthy response; other addresses do not respond */
-async function judged(bind: string, places: Record<string, Record<string, Given>>) {
+async function probeAndCheck(bind: string, places: Record<string, Record<string, FakePart>>) {
   const { world, change } = removalPlanOf(4, [3]);
   const entry = change.settings.loadBalancers[name];
   assert.ok(entry?.kind === "haproxy");
-  const parts = { ...balancerParts(name, 4), "config:1": swap(haproxyText(4, false), "*:8443", bind) };
-  const facts = await askAtApiPort(entry, change, (api) =>
-    Promise.resolve(balancerFacts(probed({ ...parts, ...(places[api ?? ""] ?? silent) }), entry.config, api)),
+  const parts = { ...balancerParts(name, 4), "config:1": replaceOrThrow(haproxyText(4, false), "*:8443", bind) };
+  const facts = await probeBalancerApi(entry, change, (api) =>
+    Promise.resolve(
+      parseBalancerFacts(probeOutput({ ...parts, ...(places[api ?? ""] ?? noResponse) }), entry.config, api),
+    ),
   );
   const { refusals, passing, notes } = preflightTexts(withBalancer(world, name, facts), change, mastersOf(4));
   return {
@@ -46,48 +48,51 @@ for (const [bind, api] of [
   [":::443", "192.168.55.5:443"],
 ] as const)
   it(`probes \`bind ${bind}\` at ${api}`, async () =>
-    assert.deepEqual(await judged(bind, { [api]: {} }), { api, refused: "", note: undefined }));
+    assert.deepEqual(await probeAndCheck(bind, { [api]: {} }), { api, refused: "", note: undefined }));
 
 for (const [what, places, listening] of [
   ["answers", { "192.168.55.8:9443": {} }, true],
-  ["is silent", { "192.168.55.8:9443": { ...silent, listening: "" } }, false],
+  ["is silent", { "192.168.55.8:9443": { ...noResponse, listening: "" } }, false],
 ] as const)
   it(`does not mistake a master's own API for its haproxy, which ${what}`, async () => {
     const { change } = removalPlanOf(4, [3]);
     const entry = change.settings.loadBalancers[name];
     assert.ok(entry?.kind === "haproxy");
-    const parts = { ...balancerParts(name, 4), "config:1": swap(haproxyText(4, false), "*:8443", "*:9443") };
-    const facts = await askAtApiPort({ ...entry, address: "192.168.55.8" }, change, (api) => {
+    const parts = { ...balancerParts(name, 4), "config:1": replaceOrThrow(haproxyText(4, false), "*:8443", "*:9443") };
+    const facts = await probeBalancerApi({ ...entry, address: "192.168.55.8" }, change, (api) => {
       const differences = api === "192.168.55.8:9443" ? places[api] : {};
-      return Promise.resolve(balancerFacts(probed({ ...parts, ...differences }), entry.config, api));
+      return Promise.resolve(parseBalancerFacts(probeOutput({ ...parts, ...differences }), entry.config, api));
     });
     assert.deepEqual([facts.api, facts.listening, facts.through.ready], ["192.168.55.8:9443", listening, listening]);
   });
 
 it("accepts the standby, and the preview says how it is verified", async () => {
-  const { refused, note = "" } = await judged(shared, { [shared]: standby });
+  const { refused, note = "" } = await probeAndCheck(shared, { [shared]: standby });
   assert.equal(refused, "");
   assert.match(note, /is the standby for 192\.168\.55\.7, .* proved by its statistics$/);
-  const without = await judged(shared, { [shared]: { ...standby, stats: ["", 1] } });
+  const without = await probeAndCheck(shared, { [shared]: { ...standby, stats: ["", 1] } });
   assert.match(without.note ?? "", /only proved to run and listen$/);
 });
 it("prefers an address that the host holds to its partner's address", async () => {
   const api = "10.0.0.5:8443";
-  assert.deepEqual(await judged(`${shared},${api}`, { [shared]: standby, [api]: {} }), {
+  assert.deepEqual(await probeAndCheck(`${shared},${api}`, { [shared]: standby, [api]: {} }), {
     api,
     refused: "",
     note: undefined,
   });
 });
 it("reports the bind line if the virtual IP does not respond", async () => {
-  assert.match((await judged(shared, {})).refused, /at 192\.168\.55\.7:8443 \(.*haproxy\.cfg line \d+\): repair it/);
-  const { refused } = await judged(shared, { [shared]: { ...standby, ...silent } });
+  assert.match(
+    (await probeAndCheck(shared, {})).refused,
+    /at 192\.168\.55\.7:8443 \(.*haproxy\.cfg line \d+\): repair it/,
+  );
+  const { refused } = await probeAndCheck(shared, { [shared]: { ...standby, ...noResponse } });
   assert.match(refused, /does not hold 192\.168\.55\.7; look at keepalived/);
 });
 it("asks for the `api` setting if the bind address is an environment variable", async () =>
-  assert.match((await judged('"${VIP}:8443"', {})).refused, /it binds .*VIP.* line \d+\): name where it does/));
+  assert.match((await probeAndCheck('"${VIP}:8443"', {})).refused, /it binds .*VIP.* line \d+\): name where it does/));
 
-const host = new PlayedHost();
+const host = new FakeShellHost();
 after(() => host.remove());
 for (const shell of shells)
   for (const [api, listener, route, printed] of [
@@ -102,6 +107,6 @@ for (const shell of shells)
       host.fake("ss", `echo State; [ "$2" != "src ${listener}" ] || echo LISTEN`);
       host.fake("ip", `echo "${route}"`);
       host.fake("getent", "echo 192.168.55.7 STREAM api.example.com");
-      const script = `${sharedAddressShell("8443")}${standbyShell(api, "192.168.55.5")}\nstandby`;
+      const script = `${virtualIpShell("8443")}${standbyShell(api, "192.168.55.5")}\nstandby`;
       assert.equal((await host.run(script, shell)).stdout, printed);
     });

@@ -7,21 +7,21 @@ import type { CertificateList } from "../../../providers/cluster/host/certificat
 import type { Unknown } from "../../../providers/formats/facts.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
-import { PlayedHost } from "../../support/fake-host.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
 import { selfSignedPem } from "../master/self-signed.ts";
 
 const { probes } = sshDriver;
-const played = new PlayedHost(["mktemp"]);
-after(() => played.remove());
+const fakeHost = new FakeShellHost(["mktemp"]);
+after(() => fakeHost.remove());
 
 /** A host whose /etc is redirected into the fake host's folder. */
 const host = {
-  ask: (script: string) => played.run(script.replaceAll(" /etc/", ` ${played.at("etc")}/`)),
+  ask: (script: string) => fakeHost.run(script.replaceAll(" /etc/", ` ${fakeHost.at("etc")}/`)),
 } as unknown as RemoteHost;
 
 const throughApi = <T>(objects: readonly object[], probe: () => Promise<T>, options: FakeApiOptions = {}): Promise<T> =>
   withFakeApi(objects as ApiObject[], options, (url) => {
-    played.fake("oc", kubectlScript(url));
+    fakeHost.fake("oc", kubectlScript(url));
     return probe();
   });
 
@@ -31,16 +31,16 @@ const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const subjectsIn = (list: CertificateList | Unknown): string[] =>
   "unknown" in list
     ? assert.fail(list.unknown)
-    : list.certificates.map(({ path, subject }) => `${path.replace(played.folder, "")} ${subject}`);
+    : list.certificates.map(({ path, subject }) => `${path.replace(fakeHost.folder, "")} ${subject}`);
 
 it("finds a host's certificates in files, behind the kubelet's links and in kubeconfigs", async () => {
-  const bundle = played.file("etc/origin/master/ca-bundle.crt", pemWithKey("old") + pemWithKey("new"));
-  played.file("etc/origin/master/empty.crt", "");
-  played.file("etc/origin/node/certificates/dated.pem", pemWithKey("kubelet"));
-  symlinkSync("dated.pem", played.at("etc/origin/node/certificates/kubelet-server-current.pem"));
+  const bundle = fakeHost.file("etc/origin/master/ca-bundle.crt", pemWithKey("old") + pemWithKey("new"));
+  fakeHost.file("etc/origin/master/empty.crt", "");
+  fakeHost.file("etc/origin/node/certificates/dated.pem", pemWithKey("kubelet"));
+  symlinkSync("dated.pem", fakeHost.at("etc/origin/node/certificates/kubelet-server-current.pem"));
   const user = `users:\r\n- user:\r\n    client-certificate-data: ${base64(pemWithKey("admin"))}\r\n`;
-  played.file("etc/origin/master/admin.kubeconfig", user);
-  const named = played.file("srv/a b.pem", pemWithKey("named"));
+  fakeHost.file("etc/origin/master/admin.kubeconfig", user);
+  const named = fakeHost.file("srv/a b.pem", pemWithKey("named"));
   assert.deepEqual(subjectsIn(await probes.hostCertificates(host, [named, bundle])), [
     "/etc/origin/master/ca-bundle.crt CN=old",
     "/etc/origin/master/ca-bundle.crt CN=new",

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { hostPatterns, linesNaming } from "../../../providers/cluster/host/patterns.ts";
+import { hostPatterns, findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
 
 const words = hostPatterns("master-1.example.com", "192.168.55.21");
 
@@ -17,8 +17,8 @@ function grep(pattern: string, text: string): number[] {
   assert.ok(status === 0 || status === 1, `grep ended with ${status ?? "a signal"}`);
   return stdout.split("\n").flatMap((line) => (line === "" ? [] : [Number(line.split(":")[0])]));
 }
-const says = (pattern: string, line: string): boolean => {
-  const [ours, theirs] = [linesNaming(line, pattern), grep(pattern, line)];
+const matches = (pattern: string, line: string): boolean => {
+  const [ours, theirs] = [findMatchingLines(line, pattern), grep(pattern, line)];
   assert.deepEqual(ours, theirs, line);
   return ours.length > 0;
 };
@@ -65,11 +65,11 @@ describe("whole words", () => {
     "(?i)//master\\-1\\.example\\.com\\.au(:|\\z)",
     "",
   ];
-  for (const line of named) it(`matches: ${line}`, () => assert.ok(says(words.whole, line)));
-  for (const line of neighbours) it(`does not match: ${line}`, () => assert.ok(!says(words.whole, line)));
+  for (const line of named) it(`matches: ${line}`, () => assert.ok(matches(words.whole, line)));
+  for (const line of neighbours) it(`does not match: ${line}`, () => assert.ok(!matches(words.whole, line)));
   it("ignores comment lines", () =>
     assert.deepEqual(
-      linesNaming("# 192.168.55.21\n  ; 192.168.55.21\n! 192.168.55.21\nx 192.168.55.21 # y", words.whole),
+      findMatchingLines("# 192.168.55.21\n  ; 192.168.55.21\n! 192.168.55.21\nx 192.168.55.21 # y", words.whole),
       [4],
     ));
 });
@@ -77,25 +77,25 @@ describe("whole words", () => {
 describe("short names", () => {
   for (const line of ["192.168.55.9 master-1", "10.0.0.1\tmaster-1\talias", "1 master-1 master-1.other.net"])
     it(`matches: ${line}`, () => {
-      assert.ok(says(words.short, line));
-      assert.ok(!says(words.whole, line));
+      assert.ok(matches(words.short, line));
+      assert.ok(!matches(words.whole, line));
     });
   for (const line of ["1 master-1.other.net", "1 master-10", "1 xmaster-1", "1 a.master-1", "1 master-1-old"])
-    it(`does not match: ${line}`, () => assert.ok(!says(words.short, line)));
+    it(`does not match: ${line}`, () => assert.ok(!matches(words.short, line)));
   it("are not used if another host shares them, if they are numbers, or if the name has no domain", () => {
     const { whole, short } = hostPatterns("m1.a.example.com", "10.0.0.1", { "m1.b.example.com": "10.0.0.2" });
     assert.equal(short, whole);
-    assert.ok(!says(hostPatterns("10.example.com", "10.0.0.1").short, "10 20 30"));
+    assert.ok(!matches(hostPatterns("10.example.com", "10.0.0.1").short, "10 20 30"));
     assert.equal(hostPatterns("m1", "10.0.0.1").short, hostPatterns("m1", "10.0.0.1").whole);
   });
 });
 
 describe("an IPv6 address", () => {
-  const six = hostPatterns("m1.example.com", "fd00::21").whole;
+  const ipv6Pattern = hostPatterns("m1.example.com", "fd00::21").whole;
   for (const line of ["https://[fd00::21]:2379", "FD00::21 m", "x fd00::21: y", "fd00:0:0:0:0:0:0:21 m", "fd00::21"])
-    it(`matches: ${line}`, () => assert.ok(says(six, line)));
+    it(`matches: ${line}`, () => assert.ok(matches(ipv6Pattern, line)));
   for (const line of ["fd00::211", "fd00::21:1", "1:fd00::21", "afd00::21", "fd00::2"])
-    it(`does not match: ${line}`, () => assert.ok(!says(six, line)));
+    it(`does not match: ${line}`, () => assert.ok(!matches(ipv6Pattern, line)));
 });
 
 const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/);
@@ -129,7 +129,7 @@ it("matches the name and address of any host in any context, but no longer or sh
             `${ipv6 ? "f" : "1"}${value}`,
             `a.${name}`,
           ].join("\n");
-          assert.deepEqual(linesNaming(text, whole), [1, 2], JSON.stringify(text));
+          assert.deepEqual(findMatchingLines(text, whole), [1, 2], JSON.stringify(text));
           // The real grep is slow, so it checks only a few hosts.
           if (n < 4) assert.deepEqual(grep(whole, text), [1, 2], JSON.stringify(text));
         }
@@ -166,7 +166,7 @@ it("grep and JavaScript agree on random lines", () => {
         .filter((line) => !/^\s*[#;!]/.test(line))
         .join("\n");
       for (const pattern of [words.whole, words.short])
-        assert.deepEqual(linesNaming(text, pattern), grep(pattern, text));
+        assert.deepEqual(findMatchingLines(text, pattern), grep(pattern, text));
     }),
     { numRuns: 25 },
   );

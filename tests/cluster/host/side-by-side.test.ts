@@ -4,11 +4,11 @@ import {
   parseFramesInOrder,
   partUtf8,
   withFramedOutput,
-  sideBySide,
+  inParallelShell,
 } from "../../../providers/cluster/host/framed-output.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 
-const host = new PlayedHost(["mkfifo"]);
+const host = new FakeShellHost(["mkfifo"]);
 after(() => host.remove());
 
 for (const shell of shells)
@@ -17,7 +17,7 @@ for (const shell of shells)
     // The first list waits for the second, whose output is larger than a pipe's buffer.
     const first = `checked waits timeout 20 cat ${pipe}\npart input cat`;
     const second = `checked signals sh -c 'echo go >${pipe}; exit 3'\npart large head -c 200000 /dev/zero`;
-    const { stdout } = await host.run(withFramedOutput(`mkfifo ${pipe}\n${sideBySide(first, second)}`), shell);
+    const { stdout } = await host.run(withFramedOutput(`mkfifo ${pipe}\n${inParallelShell(first, second)}`), shell);
     assert.deepEqual(
       parseFramesInOrder(stdout).map(([name, part]) => [name, part.state, partUtf8(part).length]),
       [

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/cluster/leftovers/cluster.ts";
+import { parseClusterLeftovers, clusterLeftoversScript } from "../../../providers/cluster/leftovers/cluster.ts";
 import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
-import { PlayedHost } from "../../support/fake-host.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
 
 const retiredMaster = "master-3.example.com";
-const played = new PlayedHost(["mktemp"]);
-after(() => played.remove());
+const host = new FakeShellHost(["mktemp"]);
+after(() => host.remove());
 
 const configMaps = [
   { namespace: "openshift-web-console", name: "webconsole-config" },
@@ -18,9 +18,9 @@ const configMaps = [
 
 const search = (objects: typeof configMaps, options: FakeApiOptions = {}) =>
   withFakeApi(objects, options, async (url) => {
-    played.fake("oc", kubectlScript(url));
-    const { stdout } = await played.run(clusterLeftoversScript([hostPatterns(retiredMaster, "192.168.55.21")]));
-    return clusterLeftovers(stdout, [retiredMaster]);
+    host.fake("oc", kubectlScript(url));
+    const { stdout } = await host.run(clusterLeftoversScript([hostPatterns(retiredMaster, "192.168.55.21")]));
+    return parseClusterLeftovers(stdout, [retiredMaster]);
   });
 
 for (const count of [0, 1, 3])

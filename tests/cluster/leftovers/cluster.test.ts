@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/cluster/leftovers/cluster.ts";
-import { PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
-import { printedProbe as answerIn, probed } from "../../support/world.ts";
+import { parseClusterLeftovers, clusterLeftoversScript } from "../../../providers/cluster/leftovers/cluster.ts";
+import { FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
+import { decodeProbeOutput as answerIn, probeOutput } from "../../support/world.ts";
 
 const [m1, m3] = ["master-1.example.com", "master-3.example.com"];
-const looked = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m1, "192.168.55.12")];
+const patterns = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m1, "192.168.55.12")];
 const uuid = "5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0";
 const leader = (name: string): string => `{"holderIdentity":"${name}_${uuid}","leaseDurationSeconds":15}`;
 
@@ -42,9 +42,9 @@ const printed = {
   catalog: [`DaemonSet|kube-service-catalog|apiserver|args|"--etcd-servers" "https://${m3}:2379" "LABCANARYtoken" `],
 };
 
-const host = new PlayedHost(["wc"]);
+const host = new FakeShellHost(["wc"]);
 after(() => host.remove());
-const ocCalls = (script: string) => host.fake("oc", `echo "$HOME $KUBECONFIG $1 $2" >>"$HERE/asked"\n${script}`);
+const fakeOc = (script: string) => host.fake("oc", `echo "$HOME $KUBECONFIG $1 $2" >>"$HERE/asked"\n${script}`);
 const answers = Object.entries(printed).map(([name, lines]) => {
   host.file(`answer-${name}`, `${lines.join("\n")}\n`);
   const match = {
@@ -62,10 +62,10 @@ const answers = Object.entries(printed).map(([name, lines]) => {
 describe("the search of the cluster's objects", () => {
   for (const shell of shells) {
     it(`${shell}: finds each object and key, ignores similar host names, and returns no value`, async () => {
-      ocCalls(`case "$*" in ${answers.join("\n")} esac`);
-      const { code, stdout, stderr } = await host.run(clusterLeftoversScript(looked), shell);
+      fakeOc(`case "$*" in ${answers.join("\n")} esac`);
+      const { code, stdout, stderr } = await host.run(clusterLeftoversScript(patterns), shell);
       assert.deepEqual([code, stderr], [0, ""]);
-      const { named, unknown } = clusterLeftovers(stdout, [m3, m1]);
+      const { named, unknown } = parseClusterLeftovers(stdout, [m3, m1]);
       assert.deepEqual(
         named.map(
           (mention) =>
@@ -87,31 +87,32 @@ describe("the search of the cluster's objects", () => {
       assert.deepEqual(unknown, []);
       assert.doesNotMatch(answerIn(stdout), /LABCANARY|192\.168/);
     });
-    it(`${shell} accepts the script's syntax`, () => assert.equal(syntaxOf(clusterLeftoversScript(looked), shell), ""));
+    it(`${shell} accepts the script's syntax`, () =>
+      assert.equal(syntaxErrorsOf(clusterLeftoversScript(patterns), shell), ""));
   }
   it("only runs `oc get`, with a timeout and an unwritable HOME", () => {
-    const asked = host.read("asked").trim().split("\n");
-    assert.ok(asked.length >= 4);
-    for (const line of asked)
+    const calls = host.read("asked").trim().split("\n");
+    assert.ok(calls.length >= 4);
+    for (const line of calls)
       assert.match(line, /^\/proc\/self \/etc\/origin\/master\/admin\.kubeconfig --request-timeout=15s get$/);
   });
   it("ignores a kind or a namespace that does not exist", async () => {
-    ocCalls(`case "$*" in *leases*) echo 'error: the server doesn'"'"'t have a resource type "leases"' >&2; exit 1 ;;
+    fakeOc(`case "$*" in *leases*) echo 'error: the server doesn'"'"'t have a resource type "leases"' >&2; exit 1 ;;
       *catalog*) echo 'Error from server (NotFound): namespaces "kube-service-catalog" not found' >&2; exit 1 ;;
       *) echo "No resources found." >&2 ;; esac`);
-    const { stdout } = await host.run(clusterLeftoversScript(looked));
-    assert.deepEqual(clusterLeftovers(stdout, [m3, m1]), { named: [], unknown: [] });
+    const { stdout } = await host.run(clusterLeftoversScript(patterns));
+    assert.deepEqual(parseClusterLeftovers(stdout, [m3, m1]), { named: [], unknown: [] });
   });
   it("reports the last line of the error if the API does not respond", async () => {
-    ocCalls('printf "x\\nUnable to connect to the server: \\033[31mEOF\\n" >&2; exit 1');
-    const { unknown } = clusterLeftovers((await host.run(clusterLeftoversScript(looked))).stdout, [m3, m1]);
+    fakeOc('printf "x\\nUnable to connect to the server: \\033[31mEOF\\n" >&2; exit 1');
+    const { unknown } = parseClusterLeftovers((await host.run(clusterLeftoversScript(patterns))).stdout, [m3, m1]);
     assert.equal(unknown.length, 6);
     assert.equal(unknown.at(-3), "endpoints -n default: Unable to connect to the server: \\x1b[31mEOF");
   });
 });
 
 describe("parsing malformed output", () => {
-  const read = (text: string) => clusterLeftovers(probed({ cluster: text }), [m3]);
+  const read = (text: string) => parseClusterLeftovers(probeOutput({ cluster: text }), [m3]);
   it("skips malformed lines", () =>
     assert.deepEqual(
       read(
@@ -122,5 +123,5 @@ describe("parsing malformed output", () => {
   it("returns at most 200 objects", () =>
     assert.equal(read(`${"named 0 Lease|a|b|c\n".repeat(500)}end\n`).named.length, 200));
   it("reports output that was cut off", () =>
-    assert.deepEqual(clusterLeftovers("", [m3]).unknown, ["its answer ended early"]));
+    assert.deepEqual(parseClusterLeftovers("", [m3]).unknown, ["its answer ended early"]));
 });

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { hostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
-import { PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
-import { printedProbe, probed } from "../../support/world.ts";
+import { parseHostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
+import { FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
+import { decodeProbeOutput, probeOutput } from "../../support/world.ts";
 
 const [m3, m4] = ["master-3.example.com", "master-4.example.com"];
-const looked = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m4, "192.168.55.22")];
+const patterns = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m4, "192.168.55.22")];
 const secret = "LABCANARYsweep";
 
 const tree: Record<string, string> = {
@@ -28,7 +28,7 @@ const tree: Record<string, string> = {
 };
 
 describe("the search of a host's files", () => {
-  const host = new PlayedHost(["wc", "find"]);
+  const host = new FakeShellHost(["wc", "find"]);
   before(() => {
     for (const [path, text] of Object.entries(tree)) host.file(`root/${path}`, text);
     host.file("root/etc/sysconfig/docker", `${"x".repeat(100)}\n`.repeat(45_000) + `192.168.55.21\n`);
@@ -40,9 +40,9 @@ describe("the search of a host's files", () => {
 
   for (const shell of shells)
     it(`${shell}: finds each file and line, ignores similar host names, and returns no file content`, async () => {
-      const { code, stdout, stderr } = await host.run(hostLeftoversScript(looked, host.at("root")), shell);
+      const { code, stdout, stderr } = await host.run(hostLeftoversScript(patterns, host.at("root")), shell);
       assert.deepEqual([code, stderr], [0, ""]);
-      const { named, unread, cut } = hostLeftovers(stdout, [m3, m4]);
+      const { named, unread, cut } = parseHostLeftovers(stdout, [m3, m4]);
       assert.deepEqual(
         named.map(({ leaving, path, lines }) => `${leaving.slice(0, 8)} ${path}:${lines.join()}`),
         [
@@ -61,7 +61,7 @@ describe("the search of a host's files", () => {
         "/etc/sysconfig/docker is larger than 4 MiB",
       ]);
       assert.equal(cut, "");
-      const all = printedProbe(stdout);
+      const all = decodeProbeOutput(stdout);
       assert.doesNotMatch(all, new RegExp(secret));
     });
 
@@ -74,31 +74,33 @@ describe("the search of a host's files", () => {
     host.file("named/etc/origin/node/node.kubeconfig", kubeconfig("https://api.example.com:8443"));
     host.file("named/etc/origin/node/bootstrap.kubeconfig", kubeconfig("'https://gone.example.com'"));
     host.file("named/etc/origin/node/by-address.kubeconfig", kubeconfig("https://192.168.55.5:8443"));
-    const { stdout } = await host.run(hostLeftoversScript(looked, host.at("named")));
-    assert.deepEqual(hostLeftovers(stdout, [m3, m4]).api, [
+    const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("named")));
+    assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]).api, [
       { name: "api.example.com", addresses: ["192.168.55.21", "192.168.55.8"] },
     ]);
-    assert.doesNotMatch(printedProbe(stdout), new RegExp(secret));
+    assert.doesNotMatch(decodeProbeOutput(stdout), new RegExp(secret));
   });
 
   it("finds nothing on a host that has none of the files", async () => {
-    const { stdout } = await host.run(hostLeftoversScript(looked, host.at("nothing")));
-    assert.deepEqual(hostLeftovers(stdout, [m3, m4]), { named: [], unread: [], cut: "" });
+    const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("nothing")));
+    assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]), { named: [], unread: [], cut: "" });
   });
   it("quotes a root folder with shell syntax in its name", async () => {
     host.file("it's $(a) root/etc/resolv.conf", "nameserver 192.168.55.21\n");
-    const { stdout } = await host.run(hostLeftoversScript(looked, host.at("it's $(a) root")));
-    assert.deepEqual(hostLeftovers(stdout, [m3, m4]).named, [{ leaving: m3, path: "/etc/resolv.conf", lines: [1] }]);
+    const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("it's $(a) root")));
+    assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]).named, [
+      { leaving: m3, path: "/etc/resolv.conf", lines: [1] },
+    ]);
   });
 });
 
 describe("the limits of the search", () => {
   it("stops after 200 findings, and reports that", async () => {
-    const host = new PlayedHost(["wc", "find"]);
+    const host = new FakeShellHost(["wc", "find"]);
     try {
       for (const n of [1, 2, 3, 4]) host.file(`root/etc/cron.d/${n}`, "x 192.168.55.21\n".repeat(90));
-      const { stdout } = await host.run(hostLeftoversScript(looked, host.at("root")));
-      const { named, cut } = hostLeftovers(stdout, [m3, m4]);
+      const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("root")));
+      const { named, cut } = parseHostLeftovers(stdout, [m3, m4]);
       assert.equal(
         named.reduce((sum, { lines }) => sum + lines.length, 0),
         200,
@@ -109,25 +111,25 @@ describe("the limits of the search", () => {
     }
   });
   it("stops after 15 s on a slow host, and returns the findings so far", async () => {
-    const host = new PlayedHost(["wc", "find"]);
+    const host = new FakeShellHost(["wc", "find"]);
     try {
       host.clock();
       host.fake("grep", 'case $* in *laiE*) exit 124 ;; *-aniE*) sleep 6 ;; esac; exec /bin/grep "$@"');
       for (const n of [1, 2, 3, 4, 5]) host.file(`root/etc/cron.d/${n}`, "x 192.168.55.21\n");
-      const { stdout } = await host.run(hostLeftoversScript(looked, host.at("root")));
-      const { named, cut } = hostLeftovers(stdout, [m3, m4]);
+      const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("root")));
+      const { named, cut } = parseHostLeftovers(stdout, [m3, m4]);
       assert.deepEqual([named.length, cut], [2, "15 s were over"]);
     } finally {
       host.remove();
     }
   });
   it("reports a file that cannot be read", async () => {
-    const host = new PlayedHost(["wc", "find"]);
+    const host = new FakeShellHost(["wc", "find"]);
     try {
       host.file("root/etc/hosts", "192.168.55.21\n");
       host.fake("grep", 'case $* in *aniE*) exit 2 ;; esac; exec /bin/grep "$@"');
-      const { stdout } = await host.run(hostLeftoversScript(looked, host.at("root")));
-      assert.deepEqual(hostLeftovers(stdout, [m3, m4]), {
+      const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("root")));
+      assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]), {
         named: [],
         unread: ["/etc/hosts could not be read"],
         cut: "",
@@ -137,11 +139,12 @@ describe("the limits of the search", () => {
     }
   });
   for (const shell of shells)
-    it(`${shell} accepts the script's syntax`, () => assert.equal(syntaxOf(hostLeftoversScript(looked), shell), ""));
+    it(`${shell} accepts the script's syntax`, () =>
+      assert.equal(syntaxErrorsOf(hostLeftoversScript(patterns), shell), ""));
 });
 
 describe("parsing malformed output", () => {
-  const read = (text: string) => hostLeftovers(probed({ leftovers: text }), [m3]);
+  const read = (text: string) => parseHostLeftovers(probeOutput({ leftovers: text }), [m3]);
   it("skips malformed lines", () => {
     const text = [
       "named 0 1, relative",
@@ -163,5 +166,5 @@ describe("parsing malformed output", () => {
   });
   for (const output of ["", "leftovers 0 \n", "nonsense\n"])
     it(`reports output that was cut off: ${JSON.stringify(output)}`, () =>
-      assert.equal(hostLeftovers(output, [m3]).cut, "its answer ended early"));
+      assert.equal(parseHostLeftovers(output, [m3]).cut, "its answer ended early"));
 });

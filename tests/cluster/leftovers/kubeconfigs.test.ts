@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { hostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
-import { kubeconfigFacts } from "../../../providers/cluster/leftovers/kubeconfigs.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
-import { printedProbe } from "../../support/world.ts";
+import { parseHostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
+import { parseKubeconfigFacts } from "../../../providers/cluster/leftovers/kubeconfigs.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
+import { decodeProbeOutput } from "../../support/world.ts";
 
 const secret = "LABCANARYkey";
 const [lb, m0] = ["https://lb-0.example.com:8443", "https://master-0.example.com:8443"];
 
 /** A kubeconfig as `oc adm create-kubeconfig` writes it, with a second cluster for the public URL. */
-const ofTwo = (current: string): string => `apiVersion: v1
+const withTwoClusters = (current: string): string => `apiVersion: v1
 clusters:
 - cluster:
     certificate-authority-data: ${secret}==
@@ -55,35 +55,39 @@ const json = JSON.stringify({
 
 const [first, second] = ["lb-0-example-com:8443", "master-0-example-com:8443"];
 const table: [string, string, { cluster: string; server: string; lines: number[] } | undefined][] = [
-  ["the first of two clusters", ofTwo("default/lb"), { cluster: first, server: lb, lines: [5] }],
-  ["the second of two clusters", ofTwo("default/master-0"), { cluster: second, server: m0, lines: [9] }],
-  ["Windows line endings", ofTwo("default/lb").replaceAll("\n", "\r\n"), { cluster: first, server: lb, lines: [5] }],
+  ["the first of two clusters", withTwoClusters("default/lb"), { cluster: first, server: lb, lines: [5] }],
+  ["the second of two clusters", withTwoClusters("default/master-0"), { cluster: second, server: m0, lines: [9] }],
+  [
+    "Windows line endings",
+    withTwoClusters("default/lb").replaceAll("\n", "\r\n"),
+    { cluster: first, server: lb, lines: [5] },
+  ],
   ["YAML flow style", flow, { cluster: "lab", server: m0, lines: [2] }],
   ["JSON", json, { cluster: "lab", server: m0, lines: [1] }],
   [
     "a comment at the end of every line",
-    ofTwo("default/lb").replaceAll("\n", ` # name: ${secret}\n`),
+    withTwoClusters("default/lb").replaceAll("\n", ` # name: ${secret}\n`),
     { cluster: first, server: lb, lines: [5] },
   ],
   [
     "the old server in a comment",
-    ofTwo("default/lb").replace(lb, `${lb}\t#server: ${m0}`),
+    withTwoClusters("default/lb").replace(lb, `${lb}\t#server: ${m0}`),
     { cluster: first, server: lb, lines: [5] },
   ],
   ["JSON indented with tabs", JSON.stringify(JSON.parse(json), null, "\t"), { cluster: "lab", server: m0, lines: [7] }],
   ["a byte order mark", `\ufeff${json}`, { cluster: "lab", server: m0, lines: [1] }],
   ["a hash inside quotes", flow.replace('"a: ', '"a # name: '), { cluster: "lab", server: m0, lines: [2] }],
-  ["no current context", ofTwo('""'), undefined],
-  ["a context that does not exist", ofTwo("other"), undefined],
+  ["no current context", withTwoClusters('""'), undefined],
+  ["a context that does not exist", withTwoClusters("other"), undefined],
   ["a file that is not a kubeconfig", `${secret}\n- [`, undefined],
   ["an empty file", "", undefined],
 ];
 
 describe("finding the server of a kubeconfig", () => {
-  const host = new PlayedHost(["wc", "find"]);
+  const host = new FakeShellHost(["wc", "find"]);
   after(() => host.remove());
   for (const shell of shells)
-    for (const [n, [name, text, wanted]] of table.entries())
+    for (const [n, [name, text, expected]] of table.entries())
       it(`${shell}: ${name}`, async () => {
         const path = "/etc/origin/node/node.kubeconfig";
         host.file(`${n}${path}`, text);
@@ -91,15 +95,15 @@ describe("finding the server of a kubeconfig", () => {
           hostLeftoversScript([hostPatterns("m9", "10.0.0.9")], host.at(String(n))),
           shell,
         );
-        const { kubeconfigs } = hostLeftovers(stdout, ["m9"]);
-        assert.deepEqual(kubeconfigs, wanted && [{ path, ...wanted }]);
-        assert.doesNotMatch(printedProbe(stdout), new RegExp(secret));
+        const { kubeconfigs } = parseHostLeftovers(stdout, ["m9"]);
+        assert.deepEqual(kubeconfigs, expected && [{ path, ...expected }]);
+        assert.doesNotMatch(decodeProbeOutput(stdout), new RegExp(secret));
       });
 });
 
 it("skips a kubeconfig with an invalid URL, an overlong URL or an unprintable cluster name", () => {
   const outputOf = (server: string, cluster = "a") =>
-    kubeconfigFacts(
+    parseKubeconfigFacts(
       `file /x\ncurrent-context: c\ncontexts: [{name: c, context: {cluster: "${cluster}"}}]\nclusters: [{name: "${cluster}", cluster: {server: "${server}"}}]\n`,
     );
   assert.equal(outputOf(lb).length, 1);

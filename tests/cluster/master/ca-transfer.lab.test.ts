@@ -21,10 +21,10 @@ import { buffer } from "node:stream/consumers";
 import { after, before, beforeEach, describe, test } from "node:test";
 import tar from "tar-stream";
 import {
-  packAuthority,
-  takeEtcdAuthority,
-  takeFolder,
-  takeSerial,
+  packCaShell,
+  installEtcdCaShell,
+  installFolderShell,
+  installSerialShell,
 } from "../../../providers/cluster/master/ca-transfer.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
@@ -32,10 +32,10 @@ import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import {
   ansibleConfiguration,
-  authorityIn,
+  createCaIn,
   etcdTree,
   fileDigest,
-  inventoryOf,
+  describeFileTree,
   labConfiguration,
   treeDigest,
 } from "../../resources/certificate-authority/fixtures.ts";
@@ -44,7 +44,7 @@ let sshd: Sshd;
 let connections: Connections;
 let host: RemoteHost;
 /** The folders of two CAs, which are created once for all tests. */
-let made: { cluster: string; foreign: string };
+let caFolders: { cluster: string; foreign: string };
 /** The source and target folders, which represent two hosts. Their paths contain characters that need quoting. */
 let from: string;
 let to: string;
@@ -54,9 +54,9 @@ before(async () => {
   sshd = await startSshd();
   connections = new Connections(sshd.settings());
   host = connections.host({ name: "master-1.example.com", address: "127.0.0.1" });
-  made = { cluster: join(sshd.folder, "cluster"), foreign: join(sshd.folder, "foreign") };
-  authorityIn(made.cluster, "etcd-signer@1700000000");
-  authorityIn(made.foreign, "etcd-signer@1800000000");
+  caFolders = { cluster: join(sshd.folder, "cluster"), foreign: join(sshd.folder, "foreign") };
+  createCaIn(caFolders.cluster, "etcd-signer@1700000000");
+  createCaIn(caFolders.foreign, "etcd-signer@1800000000");
 });
 after(async () => {
   await connections.close();
@@ -66,37 +66,37 @@ beforeEach(() => {
   const folder = mkdtempSync(join(realpathSync(sshd.folder), "it's a $folder "));
   [from, to] = [join(folder, "from"), join(folder, "to")];
   for (const path of [from, to]) mkdirSync(path, { mode: 0o700 });
-  cpSync(join(made.cluster, "ca.crt"), join(to, "ca.crt"));
+  cpSync(join(caFolders.cluster, "ca.crt"), join(to, "ca.crt"));
 });
 
-const quick = { what: "handing over", deadline: 60 } as const;
+const runOptions = { what: "handing over", deadline: 60 } as const;
 const pack = async (folder: string, ...names: string[]): Promise<Buffer> =>
-  (await host.run(packAuthority(folder, names), { ...quick, limit: 1 << 27 })).bytes;
+  (await host.run(packCaShell(folder, names), { ...runOptions, limit: 1 << 27 })).bytes;
 const tree = ["ca", "generated_certs"];
-type Over = Partial<Parameters<typeof takeEtcdAuthority>[0]>;
-const take = async (stdin: Buffer, digest: string, over: Over = {}): Promise<string> => {
-  const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
-  return (await host.run(takeEtcdAuthority(options), { ...quick, stdin })).stdout;
+type Overrides = Partial<Parameters<typeof installEtcdCaShell>[0]>;
+const installEtcdCa = async (stdin: Buffer, digest: string, overrides: Overrides = {}): Promise<string> => {
+  const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...overrides };
+  return (await host.run(installEtcdCaShell(options), { ...runOptions, stdin })).stdout;
 };
-const takeSerialFile = async (stdin: Buffer, digest: string, over: Over = {}): Promise<string> => {
-  const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
-  return (await host.run(takeSerial(options), { ...quick, stdin })).stdout;
+const installSerial = async (stdin: Buffer, digest: string, overrides: Overrides = {}): Promise<string> => {
+  const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...overrides };
+  return (await host.run(installSerialShell(options), { ...runOptions, stdin })).stdout;
 };
 /** Asserts that the work fails for this reason, and that the target is unchanged. */
-async function refuses(work: () => Promise<unknown>, reason: RegExp): Promise<void> {
-  const was = inventoryOf(to);
+async function assertRefused(work: () => Promise<unknown>, reason: RegExp): Promise<void> {
+  const original = describeFileTree(to);
   await assert.rejects(work, (error) => {
     assert.ok(error instanceof RemoteError, String(error));
     assert.match(error.message, reason);
     assert.doesNotMatch(error.message, /PRIVATE KEY|CANARY/);
     return true;
   });
-  assert.deepEqual(inventoryOf(to), was);
+  assert.deepEqual(describeFileTree(to), original);
 }
 /** Asserts that the copy has the source's file types, modes, owners and contents, and that no temporary file remains. */
-function arrived(kept: readonly string[] = []): void {
-  const source = inventoryOf(from);
-  const target = inventoryOf(to);
+function assertCopied(kept: readonly string[] = []): void {
+  const source = describeFileTree(from);
+  const target = describeFileTree(to);
   for (const [name, what] of Object.entries(source)) assert.equal(target[name], what, name);
   const others = Object.keys(target).filter(
     (name) => !(name in source) && !kept.some((entry) => name === entry || name.startsWith(`${entry}/`)),
@@ -112,73 +112,78 @@ describe("transferring etcd's CA from a host", () => {
     ["no openssl.cnf", undefined],
   ] as const)
     test(`${what}: verifies and installs the CA without changing its index and serial`, async () => {
-      etcdTree(from, made.cluster, "0A\n", configuration);
+      etcdTree(from, caFolders.cluster, "0A\n", configuration);
       const digest = treeDigest(from);
-      const stdout = await take(await pack(from, ...tree), digest);
+      const stdout = await installEtcdCa(await pack(from, ...tree), digest);
       assert.equal(stdout, `digest ${digest}\n`);
       assert.equal(treeDigest(to), digest);
-      arrived();
+      assertCopied();
     });
 
   test("preserves owners and modes", { skip: !isRoot }, async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     chownSync(join(from, "ca"), 998, 996);
     chownSync(join(from, "ca/serial"), 998, 996);
     chmodSync(join(from, "ca/serial"), 0o640);
     chmodSync(join(from, "ca"), 0o2751);
-    await take(await pack(from, ...tree), treeDigest(from));
-    arrived();
+    await installEtcdCa(await pack(from, ...tree), treeDigest(from));
+    assertCopied();
   });
 
   test("keeps the old CA, without overwriting an earlier copy from the same run", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
-    etcdTree(to, made.cluster, "05", labConfiguration);
-    const old = inventoryOf(join(to, "ca"));
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(to, caFolders.cluster, "05", labConfiguration);
+    const old = describeFileTree(join(to, "ca"));
     for (const kept of [`ca.before-${runName}`, `ca.before-${runName}.1`]) {
-      await take(await pack(from, ...tree), treeDigest(from));
-      assert.deepEqual(inventoryOf(join(to, `ca.before-${runName}`)), old);
+      await installEtcdCa(await pack(from, ...tree), treeDigest(from));
+      assert.deepEqual(describeFileTree(join(to, `ca.before-${runName}`)), old);
       assert.ok(existsSync(join(to, kept)));
     }
-    arrived(["ca", "generated_certs"].flatMap((name) => [`${name}.before-${runName}`, `${name}.before-${runName}.1`]));
+    assertCopied(
+      ["ca", "generated_certs"].flatMap((name) => [`${name}.before-${runName}`, `${name}.before-${runName}.1`]),
+    );
   });
 
   test("moves the target's generated_certs aside if the source has none", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
-    etcdTree(to, made.cluster, "05", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(to, caFolders.cluster, "05", labConfiguration);
     rmSync(join(from, "generated_certs"), { recursive: true });
-    await take(await pack(from, ...tree), treeDigest(from));
+    await installEtcdCa(await pack(from, ...tree), treeDigest(from));
     assert.equal(treeDigest(to), treeDigest(from));
     assert.ok(existsSync(join(to, `generated_certs.before-${runName}`)));
   });
 
   test("accepts a CA that is the second certificate of the trusted bundle", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     const bundle = ["foreign", "cluster"].map((name) => readFileSync(join(sshd.folder, name, "ca.crt"), "utf8"));
     writeFileSync(join(to, "ca.crt"), `# both\n${bundle.join("")}`);
-    await take(await pack(from, ...tree), treeDigest(from));
+    await installEtcdCa(await pack(from, ...tree), treeDigest(from));
     assert.equal(treeDigest(to), treeDigest(from));
   });
 
   test("recovers in the next run after being killed between any two renames, and keeps the old CA", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
-    etcdTree(to, made.cluster, "05", labConfiguration);
-    const old = [inventoryOf(join(to, "ca")), inventoryOf(join(to, "generated_certs"))];
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(to, caFolders.cluster, "05", labConfiguration);
+    const old = [describeFileTree(join(to, "ca")), describeFileTree(join(to, "generated_certs"))];
     const digest = treeDigest(from);
     const stdin = await pack(from, ...tree);
-    const script = takeEtcdAuthority({ members: [], root: ".", gzip: false, digest, run: runName, folder: to });
+    const script = installEtcdCaShell({ members: [], root: ".", gzip: false, digest, run: runName, folder: to });
     for (const point of ["keep generated_certs\n", "keep ca\n"]) {
       assert.ok(script.includes(`\n${point}`));
       // SIGKILL runs no trap, so the temporary folder and the completed renames remain.
       const killed = script.split(`\n${point}`).join(`\n${point}kill -9 $$\n`);
-      await assert.rejects(host.run(killed, { ...quick, stdin }));
+      await assert.rejects(host.run(killed, { ...runOptions, stdin }));
       assert.notEqual(treeDigest(to), digest);
       assert.ok(readdirSync(to).some((name) => name.startsWith(".openshift-masters-authority.")));
       assert.ok(!existsSync(join(to, "ca/serial")) || readFileSync(join(to, "ca/serial"), "utf8") === "05");
     }
-    await take(stdin, digest);
+    await installEtcdCa(stdin, digest);
     assert.equal(treeDigest(to), digest);
     assert.deepEqual(
-      [inventoryOf(join(to, `ca.before-${runName}`)), inventoryOf(join(to, `generated_certs.before-${runName}`))],
+      [
+        describeFileTree(join(to, `ca.before-${runName}`)),
+        describeFileTree(join(to, `generated_certs.before-${runName}`)),
+      ],
       old,
     );
     assert.deepEqual(
@@ -194,7 +199,7 @@ describe("transferring etcd's CA from an archive", () => {
   /** Creates a host's /etc with the CA in the given folder. */
   const hostTree = (folder: string): string => {
     const root = join(from, "root");
-    etcdTree(join(root, folder), made.cluster, "0A", ansibleConfiguration);
+    etcdTree(join(root, folder), caFolders.cluster, "0A", ansibleConfiguration);
     mkdirSync(join(root, "etc/sysconfig"), { recursive: true });
     writeFileSync(join(root, "etc/sysconfig/docker"), "x".repeat(100_000));
     symlinkSync("/etc/passwd", join(root, "etc/sysconfig/link"));
@@ -208,7 +213,7 @@ describe("transferring etcd's CA from an archive", () => {
     test(`${folder} ${options.join(" ")}: extracts only the CA, and preserves hard links inside it`, async () => {
       const root = hostTree(folder);
       const digest = treeDigest(join(root, folder));
-      await take(archive(root, ...options), digest, {
+      await installEtcdCa(archive(root, ...options), digest, {
         members: tree.map((name) => `${folder}/${name}`),
         root: folder,
         gzip: options.length > 0,
@@ -223,8 +228,11 @@ describe("transferring etcd's CA from an archive", () => {
     const bytes = execFileSync("tar", ["-cf", "-", "-C", root, "etc/sysconfig", "etc/etcd"]);
     const digest = treeDigest(join(root, "etc/etcd"));
     const members = tree.map((name) => `etc/etcd/${name}`);
-    await refuses(() => take(bytes, digest, { members, root: "etc/etcd" }), /cannot be unpacked|hard link/);
-    await take(bytes, digest, { members: [...members, "etc/sysconfig/docker"], root: "etc/etcd" });
+    await assertRefused(
+      () => installEtcdCa(bytes, digest, { members, root: "etc/etcd" }),
+      /cannot be unpacked|hard link/,
+    );
+    await installEtcdCa(bytes, digest, { members: [...members, "etc/sysconfig/docker"], root: "etc/etcd" });
     assert.equal(treeDigest(to), digest);
   });
 
@@ -236,7 +244,7 @@ describe("transferring etcd's CA from an archive", () => {
       archive.entry({ name: "ca/", type: "directory" });
       archive.entry({ name: "ca/ca.key", type: "link", linkname });
       archive.finalize();
-      await refuses(async () => take(await buffer(archive), "0".repeat(64)), /cannot be unpacked/);
+      await assertRefused(async () => installEtcdCa(await buffer(archive), "0".repeat(64)), /cannot be unpacked/);
     }
   });
 
@@ -248,8 +256,11 @@ describe("transferring etcd's CA from an archive", () => {
     const flipped = Buffer.from(whole);
     flipped.writeUInt8(flipped.readUInt8(whole.length >> 1) ^ 1, whole.length >> 1);
     for (const bytes of [whole.subarray(0, whole.length >> 1), flipped, Buffer.alloc(0), Buffer.from("no archive")])
-      await refuses(() => take(bytes, digest, options), /cannot be unpacked|is not what was read/);
-    await refuses(() => take(whole, digest, { ...options, members: ["etc/etcd/gone"] }), /cannot be unpacked/);
+      await assertRefused(() => installEtcdCa(bytes, digest, options), /cannot be unpacked|is not what was read/);
+    await assertRefused(
+      () => installEtcdCa(whole, digest, { ...options, members: ["etc/etcd/gone"] }),
+      /cannot be unpacked/,
+    );
   });
 });
 
@@ -276,12 +287,12 @@ describe("etcd's CA is not installed if there is a problem", () => {
     ],
     [
       "the key of another",
-      () => cpSync(join(made.foreign, "ca.key"), join(from, "ca/ca.key")),
+      () => cpSync(join(caFolders.foreign, "ca.key"), join(from, "ca/ca.key")),
       /it cannot sign \(openssl ca\)/,
     ],
     [
       "another CA",
-      () => cpSync(made.foreign, join(from, "ca"), { recursive: true }),
+      () => cpSync(caFolders.foreign, join(from, "ca"), { recursive: true }),
       /not one of the cluster's \(openssl verify/,
     ],
     ["no key", () => rmSync(join(from, "ca/ca.key")), /its ca\.key or ca\.crt is missing/],
@@ -305,40 +316,43 @@ describe("etcd's CA is not installed if there is a problem", () => {
       "the wrong key and no openssl.cnf",
       () => {
         rmSync(join(from, "ca/openssl.cnf"));
-        cpSync(join(made.foreign, "ca.key"), join(from, "ca/ca.key"));
+        cpSync(join(caFolders.foreign, "ca.key"), join(from, "ca/ca.key"));
       },
       /it cannot sign \(openssl x509 -req\)/,
     ],
   ];
-  for (const [n, [what, spoil, reason]] of cases.entries())
+  for (const [n, [what, corrupt, reason]] of cases.entries())
     test(`${what}${n % 2 === 0 ? "" : ", with an older one there"}`, async () => {
-      etcdTree(from, made.cluster, "0A", labConfiguration);
-      if (n % 2 !== 0) etcdTree(to, made.cluster, "05", labConfiguration);
-      spoil();
+      etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+      if (n % 2 !== 0) etcdTree(to, caFolders.cluster, "05", labConfiguration);
+      corrupt();
       const bytes = await pack(from, ...tree);
       const digest = treeDigest(from);
-      await refuses(() => take(bytes, digest === "links" ? "0".repeat(64) : digest), reason);
+      await assertRefused(() => installEtcdCa(bytes, digest === "links" ? "0".repeat(64) : digest), reason);
     });
 
   test("the digest differs from the one that was read", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     const digest = treeDigest(from);
     writeFileSync(join(from, "ca/serial"), "0B");
     const bytes = await pack(from, ...tree);
-    await refuses(() => take(bytes, digest), /what arrived is not what was read: did the authority change meanwhile\?/);
+    await assertRefused(
+      () => installEtcdCa(bytes, digest),
+      /what arrived is not what was read: did the authority change meanwhile\?/,
+    );
   });
   test("the trusted ca.crt is missing, or belongs to another CA", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     const bytes = await pack(from, ...tree);
-    cpSync(join(made.foreign, "ca.crt"), join(to, "ca.crt"));
-    await refuses(() => take(bytes, treeDigest(from)), /not one of the cluster's/);
+    cpSync(join(caFolders.foreign, "ca.crt"), join(to, "ca.crt"));
+    await assertRefused(() => installEtcdCa(bytes, treeDigest(from)), /not one of the cluster's/);
     rmSync(join(to, "ca.crt"));
-    await refuses(() => take(bytes, treeDigest(from)), /which the cluster trusts, is not there/);
+    await assertRefused(() => installEtcdCa(bytes, treeDigest(from)), /which the cluster trusts, is not there/);
   });
   test("the target folder or the source is missing", async () => {
-    etcdTree(from, made.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     const bytes = await pack(from, ...tree);
-    await assert.rejects(take(bytes, treeDigest(from), { folder: join(to, "gone") }), /gone is not there/);
+    await assert.rejects(installEtcdCa(bytes, treeDigest(from), { folder: join(to, "gone") }), /gone is not there/);
     rmSync(join(from, "ca"), { recursive: true });
     rmSync(join(from, "generated_certs"), { recursive: true });
     await assert.rejects(pack(from, ...tree), /nothing of it is there any more/);
@@ -348,19 +362,19 @@ describe("etcd's CA is not installed if there is a problem", () => {
 describe("OpenShift's serial", () => {
   const name = "ca.serial.txt";
   beforeEach(() => {
-    cpSync(join(made.cluster, "ca.key"), join(to, "ca.key"));
+    cpSync(join(caFolders.cluster, "ca.key"), join(to, "ca.key"));
     writeFileSync(join(from, name), "3A7F", { mode: 0o640 });
   });
   test("is verified with the target's CA, and installed with its mode and owner", async () => {
     if (isRoot) chownSync(join(from, name), 998, 996);
-    const stdout = await takeSerialFile(await pack(from, name), fileDigest(join(from, name)));
+    const stdout = await installSerial(await pack(from, name), fileDigest(join(from, name)));
     assert.equal(stdout, `digest ${fileDigest(join(from, name))}\n`);
-    assert.equal(inventoryOf(to)[name], inventoryOf(from)[name]);
+    assert.equal(describeFileTree(to)[name], describeFileTree(from)[name]);
     assert.deepEqual(readdirSync(to).toSorted(), ["ca.crt", "ca.key", name]);
   });
   test("keeps a copy of the old serial", async () => {
     writeFileSync(join(to, name), "05\n");
-    await takeSerialFile(await pack(from, name), fileDigest(join(from, name)));
+    await installSerial(await pack(from, name), fileDigest(join(from, name)));
     assert.equal(readFileSync(join(to, `${name}.before-${runName}`), "utf8"), "05\n");
     assert.equal(readFileSync(join(to, name), "utf8"), "3A7F");
   });
@@ -369,7 +383,7 @@ describe("OpenShift's serial", () => {
     renameSync(join(from, name), join(from, "etc/origin/master", name));
     const bytes = execFileSync("tar", ["-czf", "-", "-C", from, "etc"]);
     const folder = "etc/origin/master";
-    await takeSerialFile(bytes, fileDigest(join(from, folder, name)), {
+    await installSerial(bytes, fileDigest(join(from, folder, name)), {
       members: [`${folder}/${name}`],
       root: folder,
       gzip: true,
@@ -387,45 +401,48 @@ describe("OpenShift's serial", () => {
       /no file and no folder/,
     ],
     ["no key of the CA", () => rmSync(join(to, "ca.key")), /ca\.key is not there/],
-    ["the key of another", () => cpSync(join(made.foreign, "ca.key"), join(to, "ca.key")), /it cannot sign/],
+    ["the key of another", () => cpSync(join(caFolders.foreign, "ca.key"), join(to, "ca.key")), /it cannot sign/],
   ];
-  for (const [what, spoil, reason] of cases)
+  for (const [what, corrupt, reason] of cases)
     test(`is not installed: ${what}`, async () => {
       writeFileSync(join(to, name), "05");
-      spoil();
+      corrupt();
       const bytes = await pack(from, name);
-      await refuses(() => takeSerialFile(bytes, fileDigest(join(from, name))), reason);
+      await assertRefused(() => installSerial(bytes, fileDigest(join(from, name))), reason);
     });
   test("is not installed if its digest differs from the one that was read", async () => {
     const bytes = await pack(from, name);
-    await refuses(() => takeSerialFile(bytes, "0".repeat(64)), /did the serial change meanwhile/);
+    await assertRefused(() => installSerial(bytes, "0".repeat(64)), /did the serial change meanwhile/);
   });
 });
 
 describe("the folder of another CA", () => {
   const name = "logging";
-  const takeIt = async (stdin: Buffer) =>
-    host.run(takeFolder({ members: [], root: ".", gzip: false, run: runName, folder: to, name }), { ...quick, stdin });
+  const installFolder = async (stdin: Buffer) =>
+    host.run(installFolderShell({ members: [], root: ".", gzip: false, run: runName, folder: to, name }), {
+      ...runOptions,
+      stdin,
+    });
   beforeEach(() => {
     mkdirSync(join(from, name), { mode: 0o750 });
     writeFileSync(join(from, name, "ca.key"), "key", { mode: 0o600 });
   });
 
   test("is copied unchanged", async () => {
-    await takeIt(await pack(from, name));
-    assert.deepEqual(inventoryOf(join(to, name)), inventoryOf(join(from, name)));
+    await installFolder(await pack(from, name));
+    assert.deepEqual(describeFileTree(join(to, name)), describeFileTree(join(from, name)));
     assert.deepEqual(readdirSync(to).sort(), ["ca.crt", name]);
   });
   test("does not replace an existing folder", async () => {
     mkdirSync(join(to, name));
-    await takeIt(await pack(from, name));
+    await installFolder(await pack(from, name));
     assert.deepEqual(readdirSync(join(to, name)), []);
   });
   test("is refused if it contains a link, with instructions for a manual copy", async () => {
     symlinkSync("/etc/passwd", join(from, name, "link"));
     const packed = await pack(from, name);
     await assert.rejects(
-      takeIt(packed),
+      installFolder(packed),
       /no file and no folder: .*logging\/link; copy it to .*logging on this host by hand/s,
     );
     assert.deepEqual(readdirSync(to), ["ca.crt"]);

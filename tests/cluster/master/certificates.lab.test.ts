@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { after, describe, it } from "node:test";
-import { certificateFacts, certificatesShell } from "../../../providers/cluster/master/certificates.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { parseCertificateFacts, certificatesShell } from "../../../providers/cluster/master/certificates.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
-const host = new PlayedHost(["openssl"]);
-const bare = new PlayedHost();
-after(() => [host, bare].forEach(({ folder }) => rmSync(folder, { recursive: true })));
+const host = new FakeShellHost(["openssl"]);
+const withoutOpenssl = new FakeShellHost();
+after(() => [host, withoutOpenssl].forEach(({ folder }) => rmSync(folder, { recursive: true })));
 
 const [short, long] = [selfSignedPem("m", 5).certificate, selfSignedPem("m", 700).certificate];
 const dates = [short, long].map((pem) => {
@@ -22,16 +22,16 @@ const dates = [short, long].map((pem) => {
 const [soon, late] = [dates[0] ?? 0, dates[1] ?? 0];
 
 describe("reading certificates on a host", () => {
-  const asked = async (shell: string, at = host) => {
+  const readCertificates = async (shell: string, at = host) => {
     const { stdout } = await at.run(`${certificatesShell.replaceAll("/etc/etcd", at.at("etc"))}\ncertificates`, shell);
-    return certificateFacts(stdout.replaceAll(at.at("etc"), "/etc/etcd"));
+    return parseCertificateFacts(stdout.replaceAll(at.at("etc"), "/etc/etcd"));
   };
   for (const shell of shells) {
     it(`${shell}: uses the first certificate of a member's file, and the latest expiry of a CA bundle`, async () => {
       host.file("etc/peer.crt", `Certificate:\n    Data:\n${short}${long}`);
       host.file("etc/server.crt", long.replaceAll("\n", "\r\n"));
       host.file("etc/ca.crt", `# old\n${short}# new\n${long}${short}`);
-      assert.deepEqual(await asked(shell), [
+      assert.deepEqual(await readCertificates(shell), [
         { path: "/etc/etcd/peer.crt", ends: soon },
         { path: "/etc/etcd/server.crt", ends: late },
         { path: "/etc/etcd/ca.crt", ends: late },
@@ -41,14 +41,14 @@ describe("reading certificates on a host", () => {
       rmSync(host.at("etc"), { recursive: true });
       host.file("etc/peer.crt", "-----BEGIN CERTIFICATE-----\nnonsense\n-----END CERTIFICATE-----\n");
       host.file("etc/ca.crt", "");
-      assert.deepEqual(await asked(shell), [
+      assert.deepEqual(await readCertificates(shell), [
         { path: "/etc/etcd/peer.crt", ends: undefined },
         { path: "/etc/etcd/ca.crt", ends: undefined },
       ]);
     });
     it(`${shell}: works without openssl`, async () => {
-      bare.file("etc/peer.crt", long);
-      assert.deepEqual(await asked(shell, bare), [{ path: "/etc/etcd/peer.crt", ends: late }]);
+      withoutOpenssl.file("etc/peer.crt", long);
+      assert.deepEqual(await readCertificates(shell, withoutOpenssl), [{ path: "/etc/etcd/peer.crt", ends: late }]);
     });
   }
 });
@@ -62,14 +62,16 @@ it("reads the names of the API's certificate, and ignores later certificates in 
   const pem = execFileSync("openssl", ["req", "-x509", ...key, "-subj", "/CN=m", ...args], {
     stdio: "pipe",
   }).toString();
-  const [api, etcd] = certificateFacts(`/etc/origin/master/master.server.crt\n${pem}${long}/etc/etcd/peer.crt\n${pem}`);
+  const [api, etcd] = parseCertificateFacts(
+    `/etc/origin/master/master.server.crt\n${pem}${long}/etc/etcd/peer.crt\n${pem}`,
+  );
   assert.deepEqual(api?.names, ["lb-0.example.com", "192.168.55.5", "FD00:0:0:0:0:0:0:5"]);
   assert.equal(etcd?.names, undefined);
 });
 
 it("ignores other paths and lines", () =>
   assert.deepEqual(
-    certificateFacts(
+    parseCertificateFacts(
       `sh: 1: Syntax error\n/etc/shadow\n${long}/etc/etcd/peer.crt${long}\n/etc/etcd/server.crt\n\x1b[2J\n/etc/etcd/ca.crt\n${short}`,
     ),
     [

@@ -1,12 +1,12 @@
 /** Tests which log lines are shown for an API that does not start. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isNews, lastWordsIn } from "../../../providers/cluster/master/crash-log.ts";
+import { isNewLogMessage, lastErrorIn } from "../../../providers/cluster/master/crash-log.ts";
 
 const info = "I1224 00:13:12.914289      21 controller.go:611] quota admission added evaluator for: endpoints";
-const complaint =
+const errorLine =
   "E1224 00:13:14.000000      21 reflector.go:136] Failed to list *v1.Pod: dial tcp 172.30.0.1:443: i/o timeout";
-const end =
+const fatalLine =
   "F1224 00:13:15.000000      21 start_api.go:68] open /etc/origin/master/master.server.crt: no such file or directory";
 const invalid = `Invalid MasterConfig /etc/origin/master/master-config.yaml
   etcdClientInfo.urls: Required value
@@ -14,24 +14,24 @@ const invalid = `Invalid MasterConfig /etc/origin/master/master-config.yaml
 
 describe("the last error in the API's log", () => {
   const cases: [what: string, log: string, words: string][] = [
-    ["what ended it, whatever came after", `${info}\n${end}\n${info}\n`, end],
-    ["that before a complaint", `${end}\n${complaint}\n`, end],
-    ["a complaint before the rest", `${complaint}\n${info}\n`, complaint],
+    ["what ended it, whatever came after", `${info}\n${fatalLine}\n${info}\n`, fatalLine],
+    ["that before a complaint", `${fatalLine}\n${errorLine}\n`, fatalLine],
+    ["a complaint before the rest", `${errorLine}\n${info}\n`, errorLine],
     ["with the line that belongs to it", `${info}\n${invalid}`, invalid.trim().replace(/\n\s*/, " / ")],
     ["else the last line", `${info}\nbye\n\n`, "bye"],
     ["nothing", "\n", ""],
     ["nothing that a terminal would obey", "error: \x1b[2J", "error: \\x1b[2J"],
     ["no password", "error: bindPassword: hunter2", "error: bindPassword: [masked]"],
   ];
-  for (const [what, log, words] of cases) it(what, () => assert.equal(lastWordsIn(log), words));
-  it("is truncated if it is very long", () => assert.ok(lastWordsIn(`error: ${"no ".repeat(5000)}`).length < 500));
+  for (const [what, log, expected] of cases) it(what, () => assert.equal(lastErrorIn(log), expected));
+  it("is truncated if it is very long", () => assert.ok(lastErrorIn(`error: ${"no ".repeat(5000)}`).length < 500));
 });
 
 describe("a log message", () => {
   it("is reported if it is the first, or if more than its timestamp has changed", () => {
-    assert.ok(isNews(info, ""));
-    assert.ok(isNews(end, info));
-    assert.ok(!isNews(end.replace("00:13:15.000000      21", "00:13:55.700000      77"), end));
+    assert.ok(isNewLogMessage(info, ""));
+    assert.ok(isNewLogMessage(fatalLine, info));
+    assert.ok(!isNewLogMessage(fatalLine.replace("00:13:15.000000      21", "00:13:55.700000      77"), fatalLine));
   });
-  it("is not reported if the API is only slow", () => assert.ok(!isNews("I1224 serving", info)));
+  it("is not reported if the API is only slow", () => assert.ok(!isNewLogMessage("I1224 serving", info)));
 });

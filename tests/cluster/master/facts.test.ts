@@ -8,20 +8,20 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import fc from "fast-check";
-import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
-import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import {
   parseFramedOutput,
   parseFramesInOrder,
   maxFileBytes,
   withFramedOutput,
 } from "../../../providers/cluster/host/framed-output.ts";
-import { masterFacts, nodeFacts } from "../../../providers/cluster/master/facts.ts";
+import { parseMasterFacts, parseNodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { jsonPart, leasesPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
-  type Given,
-  authorityFactsAt,
+  type FakePart,
+  caFactsAt,
   balancerParts,
   ca,
   clusterParts,
@@ -31,8 +31,8 @@ import {
   masterParts,
   memberIdOf,
   nodeParts,
-  printedProbe,
-  probed,
+  decodeProbeOutput,
+  probeOutput,
   probedAt,
   sha256OfText,
   startedAt,
@@ -41,31 +41,37 @@ import {
 const fixture = (name: string): string => readFileSync(new URL(`../../fixtures/${name}`, import.meta.url), "utf8");
 const sha256 = (bytes: string | Buffer): string => createHash("sha256").update(bytes).digest("hex");
 /** Returns the facts of a healthy master in a cluster of four, with some parts overridden. `undefined` removes a part. */
-const seen = (parts: Record<string, Given | undefined> = {}, n = 1) =>
-  masterFacts(probed(withoutParts(masterParts(n, 4), parts)));
-const balancerFrom = (parts: Record<string, Given | undefined> = {}) =>
-  balancerFacts(probed(withoutParts(balancerParts("lb-0.example.com", 4), parts)), "/etc/haproxy/haproxy.cfg");
-const cluster = (parts: Record<string, Given | undefined> = {}, leaving: string[] = []) =>
-  clusterFacts(probed(withoutParts(clusterParts(4, leaving), parts)));
-function withoutParts(parts: Record<string, Given>, changed: Record<string, Given | undefined>): Record<string, Given> {
+const factsWith = (parts: Record<string, FakePart | undefined> = {}, n = 1) =>
+  parseMasterFacts(probeOutput(withoutParts(masterParts(n, 4), parts)));
+const balancerFrom = (parts: Record<string, FakePart | undefined> = {}) =>
+  parseBalancerFacts(
+    probeOutput(withoutParts(balancerParts("lb-0.example.com", 4), parts)),
+    "/etc/haproxy/haproxy.cfg",
+  );
+const cluster = (parts: Record<string, FakePart | undefined> = {}, leaving: string[] = []) =>
+  parseClusterFacts(probeOutput(withoutParts(clusterParts(4, leaving), parts)));
+function withoutParts(
+  parts: Record<string, FakePart>,
+  changed: Record<string, FakePart | undefined>,
+): Record<string, FakePart> {
   return Object.fromEntries(
     Object.entries({ ...parts, ...changed }).flatMap(([name, given]) => (given === undefined ? [] : [[name, given]])),
   );
 }
 
 /** Returns the state of a `checked` part that is truncated after this text. */
-function cut(text: string): unknown {
-  const whole = printedProbe(probed({ a: [text, 0] }));
+function truncatedState(text: string): unknown {
+  const whole = decodeProbeOutput(probeOutput({ a: [text, 0] }));
   const without = whole.replace(/::0\n(?=\n\S+ end$)/, "");
   assert.notEqual(without, whole);
   return parseFramedOutput(Buffer.from(without).toString("base64")).get("a")?.state;
 }
 /** Returns the random marker, which is the first line of the output. */
-const markOf = (stdout: string): string => printedProbe(stdout).slice(0, 36);
+const markerOf = (stdout: string): string => decodeProbeOutput(stdout).slice(0, 36);
 
 describe("framed output", () => {
   it("reads the exit code of a checked part after the last `::`", () => {
-    const parts = parseFramedOutput(probed({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
+    const parts = parseFramedOutput(probeOutput({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
     const decoded = [...parts].map(([name, { state, bytes }]) => [name, state, Buffer.from(bytes).toString()]);
     assert.deepEqual(decoded, [
       ["a", 3, "x::0\n::9\ny\n"],
@@ -76,7 +82,7 @@ describe("framed output", () => {
 
   it("reports why a file could not be read", () => {
     const parts = parseFramedOutput(
-      probed({
+      probeOutput({
         a: { state: "absent" },
         b: { state: "large" },
         c: { state: "unreadable" },
@@ -99,7 +105,7 @@ describe("framed output", () => {
   it("ignores unrelated text before and after the output", () => {
     const encoded = Buffer.from("x".repeat(200)).toString("base64");
     const noise = `\nLast login: today\n\x1b[31mmotd\x1b[0m\n===\n0\n${encoded}\nno newline`;
-    assert.deepEqual(masterFacts(noise + probed(masterParts(1, 4)) + noise), seen());
+    assert.deepEqual(parseMasterFacts(noise + probeOutput(masterParts(1, 4)) + noise), factsWith());
     assert.deepEqual([...parseFramedOutput(noise)], []);
   });
 
@@ -152,8 +158,8 @@ value twice b`);
           ],
         );
         assert.notEqual(
-          markOf(stdout),
-          markOf((await promisify(execFile)(shell, ["-c", script], { cwd: folder, maxBuffer: 64 * 2 ** 20 })).stdout),
+          markerOf(stdout),
+          markerOf((await promisify(execFile)(shell, ["-c", script], { cwd: folder, maxBuffer: 64 * 2 ** 20 })).stdout),
         );
       } finally {
         await rm(folder, { recursive: true });
@@ -161,16 +167,16 @@ value twice b`);
     });
 
   it("treats a truncated checked part as failed", () => {
-    assert.equal(cut("some output"), 255);
-    assert.notEqual(cut("some output::x"), 0);
-    assert.equal(cut("some output::1"), 1);
+    assert.equal(truncatedState("some output"), 255);
+    assert.notEqual(truncatedState("some output::x"), 0);
+    assert.equal(truncatedState("some output::1"), 1);
   });
   it("treats a checked part as failed if it is truncated just before its exit code", () => {
-    for (const end of ["::", "::\n"]) assert.equal(cut(`x${end}`), 255);
+    for (const end of ["::", "::\n"]) assert.equal(truncatedState(`x${end}`), 255);
   });
 
   it("discards output that is truncated at any position", () => {
-    const whole = probed({ a: "first", b: ["second", 0], c: { state: "absent" } }).trim();
+    const whole = probeOutput({ a: "first", b: ["second", 0], c: { state: "absent" } }).trim();
     const bytes = Buffer.from(whole, "base64");
     assert.equal(parseFramesInOrder(whole).length, 3);
     for (let at = 0; at < bytes.length; at += 1)
@@ -181,7 +187,7 @@ value twice b`);
   it("does not let a command's output end a part or start another", () =>
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.integer({ min: 0, max: 255 }), (output, exit) => {
-        const parts = parseFramedOutput(probed({ first: [output, exit], second: output }));
+        const parts = parseFramedOutput(probeOutput({ first: [output, exit], second: output }));
         assert.deepEqual([...parts.keys()], ["first", "second"]);
         assert.equal(parts.get("first")?.state, exit);
         assert.equal(Buffer.from(parts.get("first")?.bytes ?? []).toString(), Buffer.from(output).toString());
@@ -189,9 +195,9 @@ value twice b`);
     ));
 });
 
-describe("masterFacts", () => {
+describe("parseMasterFacts", () => {
   it("parses all facts of a healthy master", () => {
-    const facts = seen();
+    const facts = factsWith();
     assert.deepEqual(facts.identity, {
       hostname: "master-1.example.com",
       machineId: createHash("md5").update("master-1.example.com").digest("hex"),
@@ -249,7 +255,7 @@ describe("masterFacts", () => {
   });
 
   it("returns empty facts for empty output", () => {
-    const facts = masterFacts("");
+    const facts = parseMasterFacts("");
     assert.deepEqual(facts.files, {});
     assert.equal(facts.etcd, undefined);
     assert.equal(facts.etcdSeen, "neither etcdctl nor master-exec nor oc is there");
@@ -261,42 +267,43 @@ describe("masterFacts", () => {
   });
 
   it("does not throw if any single part is missing", () => {
-    for (const name of Object.keys(masterParts(1, 4))) assert.doesNotThrow(() => seen({ [name]: undefined }), name);
+    for (const name of Object.keys(masterParts(1, 4)))
+      assert.doesNotThrow(() => factsWith({ [name]: undefined }), name);
   });
 
   it("does not throw for arbitrary output", () => {
     const names = Object.keys(masterParts(1, 4));
     const given = fc.oneof(fc.string({ unit: "binary" }), fc.tuple(fc.string({ unit: "binary" }), fc.nat(255)));
-    fc.assert(fc.property(fc.constantFrom(...names), given, (name, output) => void seen({ [name]: output })));
-    fc.assert(fc.property(fc.string({ unit: "binary" }), (noise) => void masterFacts(noise)));
+    fc.assert(fc.property(fc.constantFrom(...names), given, (name, output) => void factsWith({ [name]: output })));
+    fc.assert(fc.property(fc.string({ unit: "binary" }), (noise) => void parseMasterFacts(noise)));
   });
 
   describe("files", () => {
     it("hashes the original bytes, and preserves text that is not UTF-8", () => {
       const bytes = Buffer.from([0x41, 0xe9, 0x0a, 0xff]);
-      const file = seen({ "etcd.conf": bytes }).files.etcdConf;
+      const file = factsWith({ "etcd.conf": bytes }).files.etcdConf;
       assert.equal(file?.sha256, sha256(bytes));
       assert.deepEqual(Buffer.from(file.text, "latin1"), bytes);
     });
     it("preserves UTF-8, including a byte order mark", () => {
       const text = "\ufeffname: müller\r\n";
-      assert.equal(seen({ "master.env": text }).files.masterEnv?.text, text);
+      assert.equal(factsWith({ "master.env": text }).files.masterEnv?.text, text);
     });
     it("distinguishes an empty file from a missing file", () => {
-      assert.equal(seen({ "master.env": "" }).files.masterEnv?.text, "");
-      const gone = seen({ "master.env": { state: "absent" } });
+      assert.equal(factsWith({ "master.env": "" }).files.masterEnv?.text, "");
+      const gone = factsWith({ "master.env": { state: "absent" } });
       assert.equal("masterEnv" in gone.files, false);
       assert.deepEqual(gone.unreadable, []);
     });
     it("reports why a file cannot be edited", () => {
-      const facts = seen({ "master-config": { state: "large" }, flanneld: { state: "unreadable" } });
+      const facts = factsWith({ "master-config": { state: "large" }, flanneld: { state: "unreadable" } });
       assert.deepEqual(facts.unreadable, ["master-config is larger than 4 MiB", "flanneld is no readable file"]);
       assert.equal(facts.files.masterConfig, undefined);
     });
   });
 
   describe("services", () => {
-    const service = (text: string) => seen({ "service:flanneld": text }).flanneld;
+    const service = (text: string) => factsWith({ "service:flanneld": text }).flanneld;
     const cases: [text: string, active: boolean, enabled: boolean][] = [
       ["LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n", true, true],
       ["LoadState=loaded\nActiveState=activating\nUnitFileState=enabled-runtime\n", true, true],
@@ -313,11 +320,11 @@ describe("masterFacts", () => {
       assert.equal(service("sh: systemctl: not found\n"), undefined);
     });
     it("reports flanneld as stale if it started before its file was written", () =>
-      assert.equal(seen({ "stale:flanneld": "stale\n" }).flanneld?.stale, true));
+      assert.equal(factsWith({ "stale:flanneld": "stale\n" }).flanneld?.stale, true));
     it("finds the node service of OpenShift Enterprise", () => {
       const loaded = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n";
       const none = "LoadState=not-found\nActiveState=inactive\nUnitFileState=\n";
-      const facts = seen({ "service:origin-node": none, "service:atomic-openshift-node": loaded });
+      const facts = factsWith({ "service:origin-node": none, "service:atomic-openshift-node": loaded });
       assert.equal(facts.nodeService?.unit, "atomic-openshift-node");
     });
   });
@@ -335,41 +342,44 @@ describe("masterFacts", () => {
     ];
     for (const [text, ready, asked, what] of cases)
       it(JSON.stringify(text), () =>
-        assert.deepEqual(seen({ ready: `${text}\n` }).readiness, { ready, asked, seen: what }),
+        assert.deepEqual(factsWith({ ready: `${text}\n` }).readiness, { ready, asked, seen: what }),
       );
   });
 
   describe("etcd", () => {
-    const etcd = (parts: Record<string, Given | undefined>) => {
-      const { etcd, etcdSeen } = seen(parts);
+    const etcd = (parts: Record<string, FakePart | undefined>) => {
+      const { etcd, etcdSeen } = factsWith(parts);
       return { etcd, etcdSeen };
     };
-    const refused = (parts: Record<string, Given | undefined>, why: RegExp) => {
+    const assertNoEtcdFacts = (parts: Record<string, FakePart | undefined>, reason: RegExp) => {
       const { etcd: facts, etcdSeen } = etcd(parts);
       assert.equal(facts, undefined);
-      assert.match(etcdSeen, why);
+      assert.match(etcdSeen, reason);
     };
     it("reports that nothing listens if etcd was not queried", () =>
-      refused({ members: undefined, status: undefined, health: undefined }, /^nothing listens on port 2379$/));
+      assertNoEtcdFacts(
+        { members: undefined, status: undefined, health: undefined },
+        /^nothing listens on port 2379$/,
+      ));
     it("reports that there is no way to run etcdctl", () =>
-      refused({ via: "none\n" }, /neither etcdctl nor master-exec/));
+      assertNoEtcdFacts({ via: "none\n" }, /neither etcdctl nor master-exec/));
     it("detects a missing pod although master-exec exits with 0", () =>
-      refused(
+      assertNoEtcdFacts(
         { via: "master-exec\n", members: ["Component etcd is stopped or not running\n", 0] },
         /^Component etcd is stopped or not running$/,
       ));
-    it("rejects an empty member list", () => refused({ members: ["", 0] }, /^no answer$/));
+    it("rejects an empty member list", () => assertNoEtcdFacts({ members: ["", 0] }, /^no answer$/));
     it("rejects the member list of a failed command, whatever it prints", () =>
-      refused({ members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\n`, 1] }, /started/));
+      assertNoEtcdFacts({ members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\n`, 1] }, /started/));
     it("rejects a member list with a malformed line", () =>
-      refused(
+      assertNoEtcdFacts(
         { members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\nrm, -rf\n`, 0] },
         /cannot make out "rm, -rf"/,
       ));
     it("escapes control characters in the error", () =>
-      refused({ members: ["\x1b]0;owned\x07\n\x1b[2Jgone\n", 1] }, /^\\x1b\]0;owned\\x07 \/ \\x1b\[2Jgone$/));
+      assertNoEtcdFacts({ members: ["\x1b]0;owned\x07\n\x1b[2Jgone\n", 1] }, /^\\x1b\]0;owned\\x07 \/ \\x1b\[2Jgone$/));
     it("has no etcd facts if the status is not JSON", () =>
-      refused({ status: ["[oops\n", 0] }, /endpoint status: cannot make out/));
+      assertNoEtcdFacts({ status: ["[oops\n", 0] }, /endpoint status: cannot make out/));
     it("leaves the status unknown if its command failed", () =>
       assert.equal(etcd({ status: ["[]", 1] }).etcd?.status, undefined));
     it("skips a warning before the JSON", () => {
@@ -420,26 +430,26 @@ describe("masterFacts", () => {
   });
 
   it("distinguishes a full backup disk from unknown free space", () => {
-    const free = (df: string) => seen({ free: `${df}\n900\t/etc/origin\n` }).freeForBackup;
+    const free = (df: string) => factsWith({ free: `${df}\n900\t/etc/origin\n` }).freeForBackup;
     assert.equal(free("/dev/vda1 41152736 41152736 0 100% /backup"), 0);
     assert.equal(free("overlay 41152736 9000000 512 24% /"), 512 * 1024);
     assert.equal(free("/dev/sdb1 41152736 9000000 512 24% /mnt/my backups"), 512 * 1024);
     assert.equal(free("df: /backup: No such file or directory"), undefined);
     assert.equal(free(""), undefined);
-    assert.equal(seen({ free: { state: "absent" } }).freeForBackup, undefined);
+    assert.equal(factsWith({ free: { state: "absent" } }).freeForBackup, undefined);
   });
 
   it("uses 0 for an unknown process start time", () =>
-    assert.deepEqual(seen({ started: "8443 0 0\n8444 12 \n" }).listeners, [
+    assert.deepEqual(factsWith({ started: "8443 0 0\n8444 12 \n" }).listeners, [
       { port: 8443, since: 0 },
       { port: 8444, since: 0 },
     ]));
 
   it("parses the CAs of the first master", () => {
-    const { authority, trust, openssl } = seen({}, 0);
+    const { authority, trust, openssl } = factsWith({}, 0);
     assert.deepEqual(authority, [
-      authorityFactsAt("/etc/origin/master/ca.serial.txt", "1F"),
-      authorityFactsAt("/etc/etcd/ca/serial", "0A"),
+      caFactsAt("/etc/origin/master/ca.serial.txt", "1F"),
+      caFactsAt("/etc/etcd/ca/serial", "0A"),
     ]);
     assert.deepEqual([trust, openssl], [{ openshift: [ca.openshift], etcd: [ca.etcd] }, true]);
   });
@@ -452,7 +462,7 @@ describe("masterFacts", () => {
       "sha256sum: 'standard input': Input/output error",
     ];
     const nothing = { certificate: [], key: false, digest: "" };
-    assert.deepEqual(seen({ authority: `${lines.join("\n")}\n` }).authority, [
+    assert.deepEqual(factsWith({ authority: `${lines.join("\n")}\n` }).authority, [
       { path: "/etc/etcd/ca/serial", serial: "\\x1b[1m", ...nothing },
       { path: "/etc/origin/master/etc/etcd/ca/serial", serial: "", ...nothing },
       { path: "/etc/origin/master/ca.serial.txt", serial: "1F", ...nothing },
@@ -463,21 +473,21 @@ describe("masterFacts", () => {
     const lines = ["a", "b", "a", "not a hash"].map(
       (text) => `/etc/etcd/ca.crt ${text.length > 1 ? text : sha256OfText(text)}\n`,
     );
-    assert.deepEqual(seen({ trust: lines.join("") }).trust, {
+    assert.deepEqual(factsWith({ trust: lines.join("") }).trust, {
       openshift: [],
       etcd: [sha256OfText("a"), sha256OfText("b")],
     });
-    assert.equal(seen({ openssl: "" }).openssl, false);
+    assert.equal(factsWith({ openssl: "" }).openssl, false);
   });
   it("detects whether etcd's data exists", () =>
     assert.deepEqual(
-      [{}, { "etcd-data": "" }].map((parts) => seen(parts).etcdData),
+      [{}, { "etcd-data": "" }].map((parts) => factsWith(parts).etcdData),
       [true, false],
     ));
 
   it("handles an empty and a missing manifest folder", () => {
-    assert.deepEqual(seen({ pods: "" }).pods, []);
-    const names = seen({ pods: "ls: cannot access '/etc/origin/node/pods': No such file or directory\n" }).pods;
+    assert.deepEqual(factsWith({ pods: "" }).pods, []);
+    const names = factsWith({ pods: "ls: cannot access '/etc/origin/node/pods': No such file or directory\n" }).pods;
     assert.equal(
       names.some((file) => file.endsWith(".yaml")),
       false,
@@ -485,7 +495,7 @@ describe("masterFacts", () => {
   });
 });
 
-describe("balancerFacts", () => {
+describe("parseBalancerFacts", () => {
   it("parses a healthy haproxy", () => {
     const facts = balancerFrom();
     assert.deepEqual(
@@ -503,7 +513,7 @@ describe("balancerFacts", () => {
     assert.deepEqual(facts.through, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });
   });
   it("handles empty output", () => {
-    const facts = balancerFacts("", "/c");
+    const facts = parseBalancerFacts("", "/c");
     assert.deepEqual(
       [facts.config.files, facts.filesSeen, facts.valid, facts.active, facts.stats, facts.version],
       [[], "no answer", false, false, undefined, "unknown"],
@@ -549,19 +559,19 @@ describe("balancerFacts", () => {
   });
 });
 
-describe("nodeFacts", () => {
+describe("parseNodeFacts", () => {
   it("parses a node with flannel", () => {
-    const facts = nodeFacts(probed(nodeParts("node-0.example.com", 2)));
+    const facts = parseNodeFacts(probeOutput(nodeParts("node-0.example.com", 2)));
     assert.match(facts.flanneldFile?.text ?? "", /^FLANNEL_ETCD_ENDPOINTS=https:\/\/master-0/m);
     assert.deepEqual(facts.flanneld, { unit: "flanneld", active: true, enabled: true, stale: false });
   });
   it("parses a node without flannel", () => {
-    const facts = nodeFacts(probed({ hostname: "n\n", flanneld: { state: "absent" } }));
+    const facts = parseNodeFacts(probeOutput({ hostname: "n\n", flanneld: { state: "absent" } }));
     assert.deepEqual([facts.flanneldFile, facts.flanneld], [undefined, undefined]);
   });
 });
 
-describe("clusterFacts", () => {
+describe("parseClusterFacts", () => {
   it("parses a healthy cluster, with the pods of a retiring host", () => {
     const facts = cluster({}, [master(3)]);
     assert.deepEqual(facts.unknown, []);
@@ -665,12 +675,12 @@ describe("clusterFacts", () => {
       ["10.0.0.1", "10.0.0.2"],
     ));
   it("does not mistake empty output for a cluster without nodes", () => {
-    assert.deepEqual(clusterFacts("").unknown, ["nodes: no answer", "endpoints: no answer"]);
+    assert.deepEqual(parseClusterFacts("").unknown, ["nodes: no answer", "endpoints: no answer"]);
     assert.deepEqual(cluster({ endpoints: ["Unable to connect\n", 1] }).unknown, ["endpoints: Unable to connect"]);
   });
   it("accepts a node name such as __proto__", () =>
     assert.equal(
-      clusterFacts(probed({ "pods:__proto__": rowsPart(podRowOf("a/b", "")) })).pods["__proto__"]?.length,
+      parseClusterFacts(probeOutput({ "pods:__proto__": rowsPart(podRowOf("a/b", "")) })).pods["__proto__"]?.length,
       1,
     ));
 });
@@ -678,10 +688,10 @@ describe("clusterFacts", () => {
 it("isReachable is true only for collected facts", () => {
   assert.equal(isReachable(undefined), false);
   assert.equal(isReachable({ unreachable: "x" }), false);
-  assert.equal(isReachable(seen()), true);
+  assert.equal(isReachable(factsWith()), true);
 });
 
 it("reads the finished operations, even after an editor has changed the line endings", () => {
   for (const finished of ["a\nb+follow-up\n", "a\r\nb+follow-up\r\n", "a \n \nb+follow-up"])
-    assert.deepEqual(masterFacts(probed({ ...masterParts(0, 4), finished })).finished, ["a", "b+follow-up"]);
+    assert.deepEqual(parseMasterFacts(probeOutput({ ...masterParts(0, 4), finished })).finished, ["a", "b+follow-up"]);
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { pathsBeyond, mountsOf } from "../../../providers/cluster/master/pod-mounts.ts";
+import { pathsOutside, mountsOf } from "../../../providers/cluster/master/pod-mounts.ts";
 
 const pod = (...paths: readonly unknown[]): string =>
   `apiVersion: v1\nkind: Pod\nspec:\n  volumes:\n${paths.map((path) => `  - name: v\n    hostPath:\n      path: ${String(path)}\n`).join("")}`;
@@ -58,7 +58,7 @@ describe("the mounts of static pods", () => {
 
   it("are not saved twice if the standard backup paths already cover them", () => {
     const list = ["/etc/origin", "/etc/dnsmasq.d"];
-    assert.deepEqual(pathsBeyond(list, ["/etc/origin/master", "/etc/origin", "/etc/originals", "/etc/hosts"]), [
+    assert.deepEqual(pathsOutside(list, ["/etc/origin/master", "/etc/origin", "/etc/originals", "/etc/hosts"]), [
       "/etc/originals",
       "/etc/hosts",
     ]);

@@ -19,20 +19,20 @@ import type { ProbeContext } from "../../../providers/engine/lifecycle/probes.ts
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { changeWithout } from "../../support/world.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
-const played = new PlayedHost(["sha256sum"]);
-after(() => played.remove());
+const fakeHost = new FakeShellHost(["sha256sum"]);
+after(() => fakeHost.remove());
 
 const context = { settings: changeWithout(3, []).settings } as ProbeContext;
-const nothing: ProfileQuery = { certificates: [], secrets: [], images: [] };
+const emptyQuery: ProfileQuery = { certificates: [], secrets: [], images: [] };
 const [first, second] = [selfSignedPem("one", 5), selfSignedPem("two", 700)];
 
 async function profileOf(query: Partial<ProfileQuery>, shell?: string): Promise<ProfileFacts> {
-  const host = { ask: (script: string) => played.run(script, shell) } as unknown as RemoteHost;
-  const facts = await probeProfile(context, host, { ...nothing, ...query });
+  const host = { ask: (script: string) => fakeHost.run(script, shell) } as unknown as RemoteHost;
+  const facts = await probeProfile(context, host, { ...emptyQuery, ...query });
   return "unknown" in facts ? assert.fail(facts.unknown) : facts;
 }
 
@@ -46,8 +46,8 @@ for (const shell of shells)
         clean.trim(),
         clean.replace("abc", "abd"),
       ];
-      const secrets = texts.map((text, at) => played.file(`it's ${at}`, text));
-      const { hashes } = await profileOf({ secrets: [...secrets, played.at("missing")] }, shell);
+      const secrets = texts.map((text, at) => fakeHost.file(`it's ${at}`, text));
+      const { hashes } = await profileOf({ secrets: [...secrets, fakeHost.at("missing")] }, shell);
       assert.deepEqual(Object.keys(hashes), secrets);
       assert.deepEqual(
         Object.values(hashes).map((hash) => hash === hashOfSecret(Buffer.from(clean))),
@@ -56,17 +56,20 @@ for (const shell of shells)
     });
 
     it("reads the certificates of a file, and never sends its key", async () => {
-      const torn = first.certificate.replace("-----END CERTIFICATE-----\n", "");
-      const path = played.file(
+      const truncated = first.certificate.replace("-----END CERTIFICATE-----\n", "");
+      const path = fakeHost.file(
         "both.pem",
-        first.key + first.certificate + torn + second.key + second.certificate.replaceAll("\n", "\r\n"),
+        first.key + first.certificate + truncated + second.key + second.certificate.replaceAll("\n", "\r\n"),
       );
       const { certificates } = await profileOf({ certificates: [path] }, shell);
       assert.deepEqual(
         certificates[path]?.map(({ subject }) => subject),
         ["CN=one", "CN=two"],
       );
-      const { stdout } = await played.run(profileProbe({ ...nothing, certificates: [path], secrets: [path] }), shell);
+      const { stdout } = await fakeHost.run(
+        profileProbe({ ...emptyQuery, certificates: [path], secrets: [path] }),
+        shell,
+      );
       const answer = parseFramesInOrder(stdout)
         .map(([, part]) => partUtf8(part))
         .join("");
@@ -81,39 +84,39 @@ it("computes the same hash on a host and locally, for any bytes", async () => {
   );
   const samples = fc
     .sample(fc.array(piece), { seed: 63, numRuns: 60 })
-    .map((some) => Buffer.from(some.join(""), "latin1"));
-  const secrets = samples.map((_bytes, at) => played.at(`sample-${at}`));
+    .map((partial) => Buffer.from(partial.join(""), "latin1"));
+  const secrets = samples.map((_bytes, at) => fakeHost.at(`sample-${at}`));
   for (const [at, bytes] of samples.entries()) writeFileSync(secrets[at] ?? "", bytes);
   assert.deepEqual(Object.values((await profileOf({ secrets })).hashes), samples.map(hashOfSecret));
 });
 
 it("reads image ids from docker and from CRI-O, and the node package from rpm", async () => {
   const [id, images] = ["a".repeat(64), ["r/cp:v3.11", "r/absent:v3.11"]];
-  played.fake("rpm", "echo 'package atomic-openshift-node is not installed'; echo origin-node-3.11.0-1.el7; exit 1");
-  played.fake("docker", `[ "$3" = r/cp:v3.11 ] && printf '[\\n  {\\n    "Id": "sha256:${id}",\\n'`);
+  fakeHost.fake("rpm", "echo 'package atomic-openshift-node is not installed'; echo origin-node-3.11.0-1.el7; exit 1");
+  fakeHost.fake("docker", `[ "$3" = r/cp:v3.11 ] && printf '[\\n  {\\n    "Id": "sha256:${id}",\\n'`);
   const withDocker = await profileOf({ images });
   assert.deepEqual([withDocker.images, withDocker.nodePackage], [{ "r/cp:v3.11": id }, "origin-node-3.11.0-1.el7"]);
-  played.fake("systemctl", "true");
-  played.fake("crictl", `[ "$2" = r/cp:v3.11 ] && echo '{"status": {"id": "${"b".repeat(64)}"}}'`);
+  fakeHost.fake("systemctl", "true");
+  fakeHost.fake("crictl", `[ "$2" = r/cp:v3.11 ] && echo '{"status": {"id": "${"b".repeat(64)}"}}'`);
   assert.deepEqual((await profileOf({ images })).images, { "r/cp:v3.11": "b".repeat(64) });
 });
 
 it("does not quote truncated output in the error", async () => {
   const failure = { host: "m", what: "hashing", outcome: "unknown", seen: "no answer", output: "f00dcafe" } as const;
   const host = { ask: () => Promise.reject(new RemoteError(failure)) } as unknown as RemoteHost;
-  const facts = JSON.stringify(await probeProfile(context, host, nothing));
+  const facts = JSON.stringify(await probeProfile(context, host, emptyQuery));
   assert.match(facts, /no answer/);
   assert.doesNotMatch(facts, /f00dcafe/);
 });
 
 it("reads files that will be restored from the archive, following its links, and other files from the host", async () => {
-  const [inArchive, onHost] = ["/etc/origin/master", played.file("own.key", "the host's")];
-  played.file("tree/etc/origin/real/dated.pem", first.key + first.certificate);
-  played.file("tree/etc/origin/master/a.key", "archived\r\n");
-  const archive = played.at("m-20260101-000000-abcdef.tar.gz");
+  const [inArchive, onHost] = ["/etc/origin/master", fakeHost.file("own.key", "the host's")];
+  fakeHost.file("tree/etc/origin/real/dated.pem", first.key + first.certificate);
+  fakeHost.file("tree/etc/origin/master/a.key", "archived\r\n");
+  const archive = fakeHost.at("m-20260101-000000-abcdef.tar.gz");
   const pack = `ln a.key b.key; ln -s ../real linked; ln -s linked/dated.pem current.pem; ln -s loop loop
 cd ../../..; tar --sort=name -czf ${archive} etc/origin`;
-  execFileSync("sh", ["-ec", pack], { cwd: played.at("tree", inArchive) });
+  execFileSync("sh", ["-ec", pack], { cwd: fakeHost.at("tree", inArchive) });
   const entries: ArchiveEntry[] = [];
   await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
   const about = { host: "m", machineId: "ab", takenAt: "2026-01-01T00:00:00.000Z", paths: ["/etc/origin"] };
@@ -130,6 +133,6 @@ cd ../../..; tar --sort=name -czf ${archive} etc/origin`;
   const [archived, own] = ["archived", "the host's"].map((text) => hashOfSecret(Buffer.from(text)));
   assert.deepEqual(whole.hashes, { [a]: archived, [b]: archived, [onHost]: own });
   assert.equal(whole.certificates[current]?.[0]?.subject, "CN=one");
-  const some = await profileOf({ ...query, restored: { archive, paths: [b] } });
-  assert.deepEqual(some.hashes, { [b]: archived, [onHost]: own });
+  const partial = await profileOf({ ...query, restored: { archive, paths: [b] } });
+  assert.deepEqual(partial.hashes, { [b]: archived, [onHost]: own });
 });

@@ -59,11 +59,11 @@ interface Conflict {
   readonly interrupted?: readonly [Edit, Parameters<typeof killAt>[0]];
   readonly edits: readonly Edit[];
   readonly code: string;
-  readonly wayOut: keyof typeof waysOut;
+  readonly wayOut: keyof typeof remedies;
 }
 
 /** Each remedy has a pattern that captures the hosts in the advice, and the edit that postpones a host's operation. */
-const waysOut = {
+const remedies = {
   postpone: {
     words: /Do one at a time: undo the change to the line of (.*?), run/,
     apply: (stack: Stack, name: string, { masters, nodes }: Stack["config"]) => {
@@ -144,8 +144,8 @@ async function upWithRisks(stack: Stack): Promise<void> {
   await quickUp(stack.acknowledge(...stack.config.acknowledge, ...risks));
 }
 
-for (const [what, { start, interrupted, edits, code, wayOut }] of Object.entries(conflicts))
-  void it(`${what}: ${wayOut}`, async () => {
+for (const [what, { start, interrupted, edits, code, wayOut: remedy }] of Object.entries(conflicts))
+  void it(`${what}: ${remedy}`, async () => {
     const stack = await startWith(start);
     if (interrupted) await quickUp(interrupted[0](stack), killAt(interrupted[1]));
     const before = structuredClone(stack.config);
@@ -154,7 +154,7 @@ for (const [what, { start, interrupted, edits, code, wayOut }] of Object.entries
 
     const [reason = assert.fail("it is not refused")] = (await stack.preflight()).reasons;
     assert.equal(reason.code, code, reason.message);
-    const { words, apply } = waysOut[wayOut];
+    const { words, apply } = remedies[remedy];
     const names = words.exec(reason.message)?.[1]?.match(/[\w-]+\.example\.com/g) ?? assert.fail(reason.message);
     for (const name of names) apply(stack, name, before);
     await upWithRisks(stack);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import { wasLastRunInterrupted } from "../../../providers/engine/lifecycle/transcript-end.ts";
-import { type EntryContent, type RunResult, recordLineOf } from "../../../providers/remote/record/entries.ts";
+import { type EntryContent, type RunResult, formatRecordLine } from "../../../providers/remote/record/entries.ts";
 
 process.env["PULUMI_STACK"] = "prod";
 const root = mkdtempSync(join(tmpdir(), "transcript-end-"));
@@ -33,7 +33,7 @@ const resource = (type: string, result: "done" | "failed"): EntryContent => ({
 const transcriptOf = (...runs: readonly (readonly EntryContent[])[]): string =>
   runs
     .flatMap((entries, n) => entries.map((entry) => ({ at: "2026-01-01T00:00:00.000Z", run: `00000${n}`, ...entry })))
-    .map((entry) => `${recordLineOf(entry)}\n`)
+    .map((entry) => `${formatRecordLine(entry)}\n`)
     .join("");
 
 const restoreStep: EntryContent = {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { withRetired } from "../../../providers/engine/model/change-edits.ts";
-import { driftOfStep } from "../../../providers/engine/pages/steps.ts";
+import { describeStepDrift } from "../../../providers/engine/pages/steps.ts";
 import { fileFromBytes } from "../../../providers/formats/facts.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
@@ -23,7 +23,7 @@ it("reports an API that started before a retirement edited its configuration", (
   const old = withMaster(world, master(1), { configChanged: probedAt + 60 });
   const messages = masterConfig
     .plan(old, withRetired(change, { "master-9.example.com": "192.168.55.99" }))
-    .map(driftOfStep);
+    .map(describeStepDrift);
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
     messages[0] ?? "",
@@ -35,7 +35,7 @@ it("reports a master that is missing from the inventory", () => {
   const former = [fileFromBytes("/srv/hosts.before-101010-abcdef.cfg", Buffer.from(inventoryText(4)))];
   const messages = ansibleInventory
     .plan({ ...world, inventory: inventoryOfFile("/srv/hosts", inventoryText(3), { former }) }, change)
-    .map(driftOfStep);
+    .map(describeStepDrift);
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
     messages[0] ?? "",

@@ -7,7 +7,7 @@ import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 
 /** @param answer returns a host's output, or throws to make the host unreachable */
-export function playedLooks(
+export function fakeFactCache(
   settings: Settings,
   answer: (question: { name: string; address: string; what: string; script: string }) => string | Promise<string>,
 ): { access: FactSource; looks: FactCache } {

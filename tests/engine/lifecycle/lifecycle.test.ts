@@ -11,38 +11,38 @@ import { leavingHosts, retiredMasters, stayingAs } from "../../../providers/engi
 import type { Inputs } from "../../../providers/engine/model/inputs.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
-import { addressOfInput } from "../../../providers/formats/addresses.ts";
+import { stripSchemeAndPort } from "../../../providers/formats/addresses.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
 import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { loadBalancerPool } from "../../../providers/resources/load-balancer-pool/resource.ts";
-import { withPlayedClock } from "../../support/fake-clock.ts";
-import { manualEnd, refusalsSaying } from "../../support/preflight.ts";
+import { withFakeClock } from "../../support/fake-clock.ts";
+import { manualReference, refusalsWithMessages } from "../../support/preflight.ts";
 import {
   changeWithout,
   fileFactsOf,
   master,
   masterParts,
   mastersOf,
-  probed,
+  probeOutput,
   removalPlanOf,
   unreachable,
-  withMasterConfig,
+  withHaproxyConfig,
 } from "../../support/world.ts";
 import { decisionToRetire, retirementsIn, retiringLedger } from "../ledger/ledgers.ts";
 import { plainProvider } from "./plain-provider.ts";
-import { Learning, noConnections, silentRecord, toldRecord } from "./unrecorded.ts";
+import { SharedFactsHolder, noConnections, silentRecord, loggingRecord } from "./unrecorded.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const four = mastersOf(4);
 const three = mastersOf(3);
 
 /** The probe output of a master with a healthy etcd and API. */
-const wellMaster = probed(masterParts(0, 4));
+const healthyMaster = probeOutput(masterParts(0, 4));
 
 /** A fake session. `left` lists the hosts on which flanneld still needs a restart, which removes the host from it. */
-class PlayedHosts extends Learning {
+class FakeSession extends SharedFactsHolder {
   readonly chain = retirementChain;
   readonly settings = changeWithout(4, [3]).settings;
   readonly run = "run";
@@ -110,7 +110,7 @@ class PlayedHosts extends Learning {
       if (script.includes("restart")) this.events.push(name);
       if (this.works && script.includes("restart")) this.left = this.left.filter((entry) => entry !== name);
       if (lost === "after") return Promise.reject(unknown);
-      const output = script.includes("is-active") ? "active\n" : script.includes("e3 member list") ? wellMaster : "";
+      const output = script.includes("is-active") ? "active\n" : script.includes("e3 member list") ? healthyMaster : "";
       return Promise.resolve({ code: 0, stdout: output, stderr: "", took: 1 });
     };
     return { name, address, ask: run, run };
@@ -118,21 +118,22 @@ class PlayedHosts extends Learning {
 }
 
 /** Returns the leaving hosts of the change for which facts were collected. */
-const leavesIn = (asked: PlayedHosts["asked"][number] | undefined) => asked && addressesOf(leavingHosts(asked.change));
+const leavingIn = (asked: FakeSession["asked"][number] | undefined) => asked && addressesOf(leavingHosts(asked.change));
 const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "restart flanneld" });
 const label = (host: string): string => `${host}: restart flanneld`;
 const drift = (host: string): string =>
   `drift: flanneld on ${host} started before its file was last written; \`pulumi up\` will restart flanneld`;
 const inStep = (host: string): string => `in this step: ${label(host)}, so long after it began`;
-const untimed = (message: string): string => message.replace(/\d+\.\d s after it began$/, "so long after it began");
-const kindOf = (hosts: PlayedHosts, more: Partial<ResourceKind> = {}): ResourceKind => ({
+const maskDuration = (message: string): string =>
+  message.replace(/\d+\.\d s after it began$/, "so long after it began");
+const kindOf = (hosts: FakeSession, more: Partial<ResourceKind> = {}): ResourceKind => ({
   type: "FlannelNetwork",
   list: "masters",
   updateOn: ["stamp"],
   plan: () => hosts.left.map(restart),
   ...more,
 });
-const playedProvider = (hosts: PlayedHosts, more: Partial<ResourceKind> = {}) =>
+const fakeProvider = (hosts: FakeSession, more: Partial<ResourceKind> = {}) =>
   plainProvider(kindOf(hosts, more), () => hosts.session);
 
 type Provider = ReturnType<typeof plainProvider>;
@@ -170,17 +171,17 @@ afterEach(() => mock.reset());
 
 describe("check", () => {
   it("adds nothing to the inputs in the first run", async () => {
-    const hosts = new PlayedHosts();
-    assert.deepEqual(await checkInputs(playedProvider(hosts), {}, { masters: four }), { inputs: { masters: four } });
-    assert.deepEqual(leavesIn(hosts.asked[0]), {});
+    const hosts = new FakeSession();
+    assert.deepEqual(await checkInputs(fakeProvider(hosts), {}, { masters: four }), { inputs: { masters: four } });
+    assert.deepEqual(leavingIn(hosts.asked[0]), {});
   });
 
   it("shows the plan for the leaving hosts, stores their addresses, and changes nothing", async () => {
-    const hosts = new PlayedHosts(m0, m1);
-    const found = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
+    const hosts = new FakeSession(m0, m1);
+    const found = await checkInputs(fakeProvider(hosts), { masters: four }, { masters: three });
     const leaving = { [m3]: "192.168.55.21" };
     assert.deepEqual(found, { inputs: { masters: three, ledger: retiringLedger(leaving) } });
-    assert.deepEqual(leavesIn(hosts.asked[0]), leaving);
+    assert.deepEqual(leavingIn(hosts.asked[0]), leaving);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(printedMessages, [
       "[FlannelNetwork] to do, in this order:",
@@ -196,7 +197,7 @@ describe("check", () => {
       { do: "edit", host: m1, title: "t", edit: { before, after: "b\n" } },
     ];
     const { inputs } = await checkInputs(
-      playedProvider(new PlayedHosts(), { plan }),
+      fakeProvider(new FakeSession(), { plan }),
       { masters: four },
       { masters: three },
     );
@@ -209,7 +210,7 @@ describe("check", () => {
       given.push({ ...inputs });
       return [];
     };
-    const carry: StoresFacts<Inputs>["storedFacts"] = (world, change, news, olds) => ({
+    const storeFacts: StoresFacts<Inputs>["storedFacts"] = (world, change, news, olds) => ({
       lines: {
         masters: Object.keys(world.hosts).length,
         leaving: addressesOf(leavingHosts(change)),
@@ -218,7 +219,7 @@ describe("check", () => {
       },
     });
     const olds = { masters: four, lines: "before" };
-    const { inputs } = await checkInputs(playedProvider(new PlayedHosts(), { plan, storedFacts: carry }), olds, {
+    const { inputs } = await checkInputs(fakeProvider(new FakeSession(), { plan, storedFacts: storeFacts }), olds, {
       masters: three,
       stamp: "s",
     });
@@ -228,10 +229,10 @@ describe("check", () => {
     assert.deepEqual(given, [inputs]);
   });
   it("stores no facts if the change is refused", async () => {
-    const judge = () => ({ refusals: refusalsSaying("no"), passing: [], notes: [] });
-    const carry: ResourceKind["storedFacts"] = () => assert.fail("not asked");
+    const fakeCheck = () => ({ refusals: refusalsWithMessages("no"), passing: [], notes: [] });
+    const storeFacts: ResourceKind["storedFacts"] = () => assert.fail("not asked");
     const { inputs } = await checkInputs(
-      playedProvider(new PlayedHosts(), { checkChange: judge, storedFacts: carry }),
+      fakeProvider(new FakeSession(), { checkChange: fakeCheck, storedFacts: storeFacts }),
       { masters: four },
       { masters: four },
     );
@@ -239,19 +240,19 @@ describe("check", () => {
   });
 
   it("keeps a retired host in the ledger, and plans nothing for it", async () => {
-    const hosts = new PlayedHosts();
+    const hosts = new FakeSession();
     const olds = { masters: three, retired: { [m3]: "192.168.55.21" }, leaving: { [m3]: "192.168.55.21" } };
-    const { inputs } = await checkInputs(playedProvider(hosts), olds, { masters: mastersOf(2) });
+    const { inputs } = await checkInputs(fakeProvider(hosts), olds, { masters: mastersOf(2) });
     assert.deepEqual(retirementsIn(inputs, "waiting"), { [m3]: "192.168.55.21" });
     assert.deepEqual(
-      [retirementsIn(inputs), leavesIn(hosts.asked[0])],
+      [retirementsIn(inputs), leavingIn(hosts.asked[0])],
       [{ [m2]: "192.168.55.13" }, retirementsIn(inputs)],
     );
   });
   it("causes an update if a later resource has undone the work, although the host list is unchanged", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.learn({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
-    const provider = playedProvider(hosts);
+    const provider = fakeProvider(hosts);
     const olds = { masters: three, ledger: retiringLedger({ [m3]: "192.168.55.21" }) };
     const { inputs } = await checkInputs(provider, olds, { masters: three });
     assert.deepEqual(inputs["due"], [label(m0)]);
@@ -260,14 +261,14 @@ describe("check", () => {
     assert.deepEqual([outs["pending"], await changes(provider, outs, { masters: three })], [[], false]);
   });
   it("follows Preflight's decision, and plans nothing for a superseded retirement", async () => {
-    const hosts = new PlayedHosts();
+    const hosts = new FakeSession();
     const ledger = updateOperations(retiringLedger({ [m3]: "192.168.55.21" }), () => ({ state: "superseded" }));
     hosts.learn({ decision: { ...noDecision, ledger } });
-    const { inputs } = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
-    assert.deepEqual([retirementsIn(inputs), leavesIn(hosts.asked[0])], [{}, {}]);
+    const { inputs } = await checkInputs(fakeProvider(hosts), { masters: four }, { masters: three });
+    assert.deepEqual([retirementsIn(inputs), leavingIn(hosts.asked[0])], [{}, {}]);
   });
   it("removes a host that has left the cluster only where it is still listed as a master", async () => {
-    const hosts = new PlayedHosts();
+    const hosts = new FakeSession();
     const leaves = { [m3]: "192.168.55.21" };
     for (const [at, leaving] of [
       [[], {}],
@@ -279,7 +280,7 @@ describe("check", () => {
         { servers: four },
         { servers: three, loadBalancer: "lb-0.example.com" },
       );
-      assert.deepEqual(leavesIn(hosts.asked.at(-1)), leaving);
+      assert.deepEqual(leavingIn(hosts.asked.at(-1)), leaving);
     }
   });
 
@@ -294,56 +295,62 @@ describe("check", () => {
       ["m1.example.com:8443", "m1.example.com"],
       ["m1.example.com", "m1.example.com"],
     ];
-    for (const [value, address] of cases) assert.equal(addressOfInput(value), address, value);
+    for (const [value, address] of cases) assert.equal(stripSchemeAndPort(value), address, value);
   });
 
   it("combines Preflight's refusals into one failure, with control characters escaped", async () => {
-    const judge = () => ({ refusals: refusalsSaying("one\x07", "two"), passing: [], notes: ["a note"] });
-    const hosts = new PlayedHosts(m0);
+    const fakeCheck = () => ({ refusals: refusalsWithMessages("one\x07", "two"), passing: [], notes: ["a note"] });
+    const hosts = new FakeSession(m0);
     const { failures } = await checkInputs(
-      playedProvider(hosts, { checkChange: judge }),
+      fakeProvider(hosts, { checkChange: fakeCheck }),
       { masters: four },
       { masters: three },
     );
     assert.deepEqual(
       failures?.map(({ reason }) => reason),
-      [`refused, nothing was touched: 2 reasons, to be mended in this order\n  1. one\\x07\n  2. two${manualEnd()}`],
+      [
+        `refused, nothing was touched: 2 reasons, to be mended in this order\n  1. one\\x07\n  2. two${manualReference()}`,
+      ],
     );
     assert.deepEqual(printedMessages, ["[FlannelNetwork] note: a note"]);
   });
   it("passes the masters of the last `up` to the checks, or undefined in the first run", async () => {
     const before: unknown[] = [];
-    const judge: ResourceKind["checkChange"] = (_world, _change, hosts) => {
+    const fakeCheck: ResourceKind["checkChange"] = (_world, _change, hosts) => {
       before.push(hosts);
       return { refusals: [], passing: [], notes: [] };
     };
-    const provider = playedProvider(new PlayedHosts(), { checkChange: judge });
+    const provider = fakeProvider(new FakeSession(), { checkChange: fakeCheck });
     await checkInputs(provider, {}, { masters: three });
     await checkInputs(provider, { masters: four }, { masters: three });
     assert.deepEqual(before, [undefined, four]);
   });
   it("waits for a temporary refusal to clear", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
-    let looks = 0;
-    const judge = () => ({ refusals: [], passing: looks++ === 0 ? refusalsSaying("the API restarts") : [], notes: [] });
+    let attempts = 0;
+    const fakeCheck = () => ({
+      refusals: [],
+      passing: attempts++ === 0 ? refusalsWithMessages("the API restarts") : [],
+      notes: [],
+    });
     const checked = checkInputs(
-      playedProvider(new PlayedHosts(), { checkChange: judge }),
+      fakeProvider(new FakeSession(), { checkChange: fakeCheck }),
       { masters: four },
       { masters: three },
     );
-    await withPlayedClock(() => checked);
+    await withFakeClock(() => checked);
     const { failures } = await checked;
-    assert.deepEqual([failures, looks], [undefined, 2]);
+    assert.deepEqual([failures, attempts], [undefined, 2]);
     assert.match(printedMessages[0] ?? "", /^\[FlannelNetwork\] waiting up to \d+ s: the API restarts$/);
   });
   it("does not wait if there is also a permanent refusal, and reports both", async () => {
-    const judge = () => ({
-      refusals: refusalsSaying("lasting"),
-      passing: refusalsSaying("the API restarts"),
+    const fakeCheck = () => ({
+      refusals: refusalsWithMessages("lasting"),
+      passing: refusalsWithMessages("the API restarts"),
       notes: [],
     });
     const { failures } = await checkInputs(
-      playedProvider(new PlayedHosts(), { checkChange: judge }),
+      fakeProvider(new FakeSession(), { checkChange: fakeCheck }),
       { masters: four },
       { masters: three },
     );
@@ -352,7 +359,7 @@ describe("check", () => {
   it("returns a refused plan as a failure, and throws any other error", async () => {
     const failing = (error: Error) =>
       checkInputs(
-        playedProvider(new PlayedHosts(), {
+        fakeProvider(new FakeSession(), {
           plan: () => {
             throw error;
           },
@@ -369,14 +376,14 @@ describe("check", () => {
   it("reports a temporary refusal that has not cleared after a minute, and keeps the notes", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"] });
     try {
-      const hosts = new PlayedHosts(m0);
-      const judge = () => ({
+      const hosts = new FakeSession(m0);
+      const fakeCheck = () => ({
         refusals: [],
-        passing: refusalsSaying("the API restarts", "a server is DOWN"),
+        passing: refusalsWithMessages("the API restarts", "a server is DOWN"),
         notes: ["a note"],
       });
       const found: Awaited<ReturnType<typeof checkInputs>>[] = [];
-      void checkInputs(playedProvider(hosts, { checkChange: judge }), { masters: four }, { masters: three }).then(
+      void checkInputs(fakeProvider(hosts, { checkChange: fakeCheck }), { masters: four }, { masters: three }).then(
         (checked) => found.push(checked),
       );
       let waited = 0;
@@ -402,24 +409,24 @@ describe("check", () => {
       throw new FactsUnavailable("lb-0 could not be asked: refused");
     };
     const { failures } = await checkInputs(
-      playedProvider(new PlayedHosts(), { plan }),
+      fakeProvider(new FakeSession(), { plan }),
       { masters: four },
       { masters: three },
     );
     assert.deepEqual(failures, [
       {
         property: "",
-        reason: `refused, nothing was touched: lb-0 could not be asked: refused${manualEnd("Reaching the hosts")}`,
+        reason: `refused, nothing was touched: lb-0 could not be asked: refused${manualReference("Reaching the hosts")}`,
       },
     ]);
   });
   for (const masters of ["master-0", undefined, null, [], ["10.0.0.1"], { [m0]: 1 }, { [m0]: null }])
     it(`rejects ${JSON.stringify(masters)}, which is not a map of addresses`, async () => {
-      const { failures } = await checkInputs(playedProvider(new PlayedHosts()), {}, { masters });
+      const { failures } = await checkInputs(fakeProvider(new FakeSession()), {}, { masters });
       assert.deepEqual(failures, [{ property: "masters", reason: "masters must be a map of host name to address" }]);
     });
   it("shows the steps of an `always` resource only if it will be updated", async () => {
-    const provider = playedProvider(new PlayedHosts(m0), { always: true });
+    const provider = fakeProvider(new FakeSession(m0), { always: true });
     await checkInputs(provider, { masters: four, stamp: "a" }, { masters: four, stamp: "a" });
     assert.deepEqual(printedMessages, []);
     await checkInputs(provider, { masters: four, stamp: "a" }, { masters: four, stamp: "b" });
@@ -453,7 +460,7 @@ describe("diff", () => {
     ["an unreachable host", { masters: four, pending: [], unreachable: ["x"] }, { masters: four }, false],
   ];
   for (const [what, olds, news, changed] of cases)
-    it(what, async () => assert.equal(await changes(playedProvider(new PlayedHosts()), olds, news), changed));
+    it(what, async () => assert.equal(await changes(fakeProvider(new FakeSession()), olds, news), changed));
 });
 
 describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
@@ -466,55 +473,55 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
     config: "/etc/haproxy/haproxy.cfg",
     service: "haproxy",
   });
-  const of = (hosts: PlayedHosts) => plainProvider(loadBalancerPool, () => hosts.session);
+  const of = (hosts: FakeSession) => plainProvider(loadBalancerPool, () => hosts.session);
   const key = "/etc/haproxy/haproxy.cfg backend atomic-openshift-api";
   const linesIn = (inputs: Inputs): string => (inputs["lines"] as Record<string, string>)[key] ?? "";
 
   it("reads them from the facts", async () => {
-    const { inputs } = await checkInputs(of(new PlayedHosts()), {}, newsOf(4));
+    const { inputs } = await checkInputs(of(new FakeSession()), {}, newsOf(4));
     for (const n of [0, 1, 2, 3]) assert.match(linesIn(inputs), new RegExp(`server {6}master${n} 192\\.168\\.55\\.`));
   });
   it("shares them with later resources of the run, which a blocked drain needs", async () => {
-    const hosts = new PlayedHosts();
+    const hosts = new FakeSession();
     const { inputs } = await checkInputs(of(hosts), {}, newsOf(4));
     assert.deepEqual(hosts.learnt.lines, { [lb]: inputs["lines"] });
     // A killed run has removed the lines without recording that.
-    const later = new PlayedHosts();
-    later.world = withMasterConfig(later.world, lb, (text) => text.replace(/ {4}server {6}master3 .*\n/, ""));
+    const later = new FakeSession();
+    later.world = withHaproxyConfig(later.world, lb, (text) => text.replace(/ {4}server {6}master3 .*\n/, ""));
     await checkInputs(of(later), inputs, newsOf(3));
     assert.deepEqual(later.learnt.lines, { [lb]: inputs["lines"] });
   });
   it("keeps the stored lines while the host is unreachable or a line is missing", async () => {
-    const olds = (await checkInputs(of(new PlayedHosts()), {}, newsOf(4))).inputs;
-    const hosts = new PlayedHosts();
+    const olds = (await checkInputs(of(new FakeSession()), {}, newsOf(4))).inputs;
+    const hosts = new FakeSession();
     hosts.world = unreachable(hosts.world, lb);
     assert.deepEqual((await checkInputs(of(hosts), olds, newsOf(4))).inputs["lines"], olds["lines"]);
-    hosts.world = withMasterConfig(removalPlanOf(4, []).world, lb, (text) =>
+    hosts.world = withHaproxyConfig(removalPlanOf(4, []).world, lb, (text) =>
       text.replace(/ {4}server {6}master2 .*\n/, ""),
     );
     assert.deepEqual((await checkInputs(of(hosts), olds, newsOf(4))).inputs["lines"], olds["lines"]);
     assert.match(printedMessages.join("\n"), /put the lost lines of master-2\.example\.com back/);
   });
   it("does not treat different stored lines as a change, unless steps are pending", async () => {
-    const olds = (await checkInputs(of(new PlayedHosts()), {}, newsOf(4))).inputs;
-    const provider = of(new PlayedHosts());
+    const olds = (await checkInputs(of(new FakeSession()), {}, newsOf(4))).inputs;
+    const provider = of(new FakeSession());
     assert.equal(await changes(provider, { ...olds, pending: [] }, { ...olds, lines: { other: "text" } }), false);
     assert.equal(await changes(provider, { ...olds, pending: [] }, newsOf(4)), false);
     assert.equal(await changes(provider, { ...olds, pending: ["x"] }, newsOf(4)), true);
     assert.equal(await changes(provider, { ...olds, pending: [] }, newsOf(3)), true);
   });
   it("read reports a missing line as drift, and marks it pending only if its backend still exists", async () => {
-    const olds = (await checkInputs(of(new PlayedHosts()), {}, newsOf(4))).inputs;
+    const olds = (await checkInputs(of(new FakeSession()), {}, newsOf(4))).inputs;
     const lost = (text: string): string => text.replace(/ {4}server {6}master2 .*\n/, "");
-    const hosts = new PlayedHosts();
-    hosts.world = withMasterConfig(hosts.world, lb, lost);
+    const hosts = new FakeSession();
+    hosts.world = withHaproxyConfig(hosts.world, lb, lost);
     const title =
       "put the lost lines of master-2.example.com back where they were, reload haproxy, prove the others UP";
     assert.deepEqual((await read(of(hosts), olds))["pending"], [`${lb}: ${title}`]);
     assert.deepEqual(printedMessages.slice(-1), [
       `[LoadBalancerPool ${lb}] drift: ${lb} has lost server lines; \`pulumi up\` will ${title}`,
     ]);
-    hosts.world = withMasterConfig(hosts.world, lb, (text) => text.replaceAll("atomic-openshift-api", "other"));
+    hosts.world = withHaproxyConfig(hosts.world, lb, (text) => text.replaceAll("atomic-openshift-api", "other"));
     assert.deepEqual((await read(of(hosts), olds))["pending"], []);
     assert.match(
       printedMessages.at(-1) ?? "",
@@ -525,7 +532,7 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
 
 describe("update", () => {
   it("drops an input that is no longer declared, so that the next run shows no change", async () => {
-    const provider = playedProvider(new PlayedHosts());
+    const provider = fakeProvider(new FakeSession());
     const news = { masters: three };
     const outs = await update(provider, { masters: three, stamp: "monday", snapshot: "kept" }, news);
     assert.deepEqual(
@@ -536,9 +543,9 @@ describe("update", () => {
   const olds = { masters: four, etcd: "known", pending: ["x"], unreachable: ["y"], files: { old: "1" } };
 
   it("runs the steps in order, calls permit before each, verifies them, and leaves nothing pending", async () => {
-    const hosts = new PlayedHosts(m1, m0);
+    const hosts = new FakeSession(m1, m0);
     hosts.connections.sentTo.set(m1, 5); // These commands were sent earlier in this run.
-    const outs = await update(playedProvider(hosts, { liveOutputs: () => ({ fact: "new" }) }), olds, {
+    const outs = await update(fakeProvider(hosts, { liveOutputs: () => ({ fact: "new" }) }), olds, {
       masters: three,
     });
     assert.deepEqual(
@@ -562,10 +569,10 @@ describe("update", () => {
   });
 
   describe("after a lost response", () => {
-    const restarts = (hosts: PlayedHosts) => hosts.commands.filter((command) => command.includes("restart"));
+    const restarts = (hosts: FakeSession) => hosts.commands.filter((command) => command.includes("restart"));
     beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
     const ended = async <T>(work: Promise<T>): Promise<T> => {
-      await withPlayedClock(() =>
+      await withFakeClock(() =>
         work.then(
           () => undefined,
           () => undefined,
@@ -575,11 +582,11 @@ describe("update", () => {
     };
 
     it("continues without repeating the command if the hosts show that the step is done", async () => {
-      const hosts = new PlayedHosts(m0, m1);
+      const hosts = new FakeSession(m0, m1);
       hosts.silent.set(m0, "after");
       const messages: string[] = [];
-      hosts.record = toldRecord(messages);
-      const outs = await ended(update(playedProvider(hosts), olds, { masters: three }));
+      hosts.record = loggingRecord(messages);
+      const outs = await ended(update(fakeProvider(hosts), olds, { masters: three }));
       assert.ok(messages.includes(`FlannelNetwork read back ${m0}`), messages.join());
       assert.deepEqual(outs["pending"], []);
       assert.deepEqual(
@@ -602,9 +609,9 @@ describe("update", () => {
     });
 
     it("does not repeat an undone step, but reports host, step and time and leaves it pending", async () => {
-      const hosts = new PlayedHosts(m0, m1);
+      const hosts = new FakeSession(m0, m1);
       hosts.silent.set(m0, "before");
-      const { message, properties } = await failure(ended(update(playedProvider(hosts), olds, { masters: three })));
+      const { message, properties } = await failure(ended(update(fakeProvider(hosts), olds, { masters: three })));
       assert.match(
         message,
         /^restarting flanneld on master-0\.example\.com failed: the connection was lost \(ECONNRESET\) after 3\.0 s; how much of it was done is unknown\n/,
@@ -616,25 +623,25 @@ describe("update", () => {
       assert.deepEqual(restarts(hosts), [`${m0} systemctl restart flanneld.service`]);
       assert.deepEqual(properties?.["pending"], [label(m0), label(m1)]);
       hosts.silent.clear();
-      const outs = await ended(update(playedProvider(hosts), properties, { masters: three }));
+      const outs = await ended(update(fakeProvider(hosts), properties, { masters: three }));
       assert.deepEqual(outs["pending"], []);
       assert.equal(restarts(hosts).length, 3);
     });
 
     it("polls the hosts if the effect appears late", async () => {
-      const hosts = new PlayedHosts(m0);
+      const hosts = new FakeSession(m0);
       hosts.silent.set(m0, "before");
       setTimeout(() => (hosts.left = []), 5000);
-      const outs = await ended(update(playedProvider(hosts), olds, { masters: three }));
+      const outs = await ended(update(fakeProvider(hosts), olds, { masters: three }));
       assert.deepEqual(outs["pending"], []);
       assert.equal(restarts(hosts).length, 1);
     });
 
     it("does not check the hosts for an `always` resource", async () => {
-      const hosts = new PlayedHosts(m0);
+      const hosts = new FakeSession(m0);
       hosts.silent.set(m0, "after");
       const { message, properties } = await failure(
-        ended(update(playedProvider(hosts, { always: true }), olds, { masters: three })),
+        ended(update(fakeProvider(hosts, { always: true }), olds, { masters: three })),
       );
       assert.doesNotMatch(message, /read back/);
       assert.deepEqual(properties?.["pending"], [label(m0)]);
@@ -642,14 +649,14 @@ describe("update", () => {
   });
 
   it("writes each step and the result to the audit record, and the journals last, even after a failure", async () => {
-    const hosts = new PlayedHosts(m0, m1);
+    const hosts = new FakeSession(m0, m1);
     const messages: string[] = [];
-    hosts.record = toldRecord(messages);
+    hosts.record = loggingRecord(messages);
     hosts.connections.tellJournals = () => Promise.resolve(void messages.push("journals"));
-    await update(playedProvider(hosts), { masters: four }, { masters: three });
+    await update(fakeProvider(hosts), { masters: four }, { masters: three });
     hosts.left = [m2];
     hosts.broken = m2;
-    await failure(update(playedProvider(hosts), { masters: four }, { masters: three }));
+    await failure(update(fakeProvider(hosts), { masters: four }, { masters: three }));
     assert.deepEqual(messages, [
       ...[`FlannelNetwork 1/2 ${m0}`, `FlannelNetwork 2/2 ${m1}`, "FlannelNetwork done", "journals"],
       ...[`FlannelNetwork 1/1 ${m2}`, `FlannelNetwork ${m2} is gone\x1b[2J`, "journals"],
@@ -657,24 +664,24 @@ describe("update", () => {
   });
 
   it("collects facts before and after its steps, and leaves cache invalidation to the session", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.seen = () => hosts.events.push("look");
-    await update(playedProvider(hosts), olds, { masters: three });
+    await update(fakeProvider(hosts), olds, { masters: three });
     assert.deepEqual([hosts.events[0], hosts.events.at(-1), hosts.forgot], ["look", "look", 0]);
     assert.ok(hosts.events.includes(m0));
   });
 
   it("runs no step if another run holds the lock", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.locked = true;
-    const { message, properties } = await failure(update(playedProvider(hosts), olds, { masters: three }));
-    assert.equal(untimed(message), `held by another run\n${inStep(m0)}`);
+    const { message, properties } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
+    assert.equal(maskDuration(message), `held by another run\n${inStep(m0)}`);
     assert.deepEqual([hosts.commands, properties?.["masters"], properties?.["pending"]], [[], four, [label(m0)]]);
   });
 
   it("does not repeat work that is already done", async () => {
-    const hosts = new PlayedHosts();
-    const outs = await update(playedProvider(hosts), olds, { masters: three });
+    const hosts = new FakeSession();
+    const outs = await update(fakeProvider(hosts), olds, { masters: three });
     assert.deepEqual([hosts.permits, hosts.commands, printedMessages], [0, [], []]);
     assert.deepEqual([outs["masters"], outs["pending"]], [three, []]);
   });
@@ -682,16 +689,16 @@ describe("update", () => {
   it("keeps the record of an earlier change", async () => {
     const earlier = { "master-9": { at: "2026-01-01T00:00:00.000Z", steps: [{ step: "s" }] } };
     const before = { ...olds, record: structuredClone(earlier) };
-    const outs = await update(playedProvider(new PlayedHosts(m0)), before, { masters: three });
+    const outs = await update(fakeProvider(new FakeSession(m0)), before, { masters: three });
     assert.deepEqual((outs["record"] as Inputs)["master-9"], earlier["master-9"]);
     assert.deepEqual(before.record, earlier);
   });
 
   it("stores the old host list, the pending steps and the finished steps after a failure", async () => {
-    const hosts = new PlayedHosts(m0, m1, m2);
+    const hosts = new FakeSession(m0, m1, m2);
     hosts.broken = m1;
-    const error = await failure(update(playedProvider(hosts), olds, { masters: three, stamp: "s" }));
-    assert.equal(untimed(error.message), `${m1} is gone\\x1b[2J\n${inStep(m1)}`);
+    const error = await failure(update(fakeProvider(hosts), olds, { masters: three, stamp: "s" }));
+    assert.equal(maskDuration(error.message), `${m1} is gone\\x1b[2J\n${inStep(m1)}`);
     assert.equal(error.id, "flannelnetwork");
     assert.deepEqual(error.reasons, [error.message]);
     const { record, ...rest } = error.properties ?? assert.fail();
@@ -708,9 +715,9 @@ describe("update", () => {
   });
 
   it("continues a failed update where it stopped", async () => {
-    const hosts = new PlayedHosts(m0, m1, m2);
+    const hosts = new FakeSession(m0, m1, m2);
     hosts.broken = m1;
-    const provider = playedProvider(hosts);
+    const provider = fakeProvider(hosts);
     const saved = (await failure(update(provider, olds, { masters: three }))).properties ?? assert.fail();
     hosts.broken = "";
     hosts.commands.length = 0;
@@ -729,11 +736,11 @@ describe("update", () => {
   });
 
   it("stores a pending step even if it fails before it has a plan", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.seen = () => {
       throw new Error("no answer");
     };
-    const { properties, reasons } = await failure(update(playedProvider(hosts), olds, { masters: three }));
+    const { properties, reasons } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
     assert.deepEqual(
       [properties?.["masters"], properties?.["pending"], reasons],
       [four, ["prove FlannelNetwork"], ["no answer"]],
@@ -741,26 +748,26 @@ describe("update", () => {
   });
 
   it("fails if the hosts still show work to do after all steps have run", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.works = false;
-    const { message, properties } = await failure(update(playedProvider(hosts), olds, { masters: three }));
+    const { message, properties } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
     assert.match(message, /still show undone: master-0\.example\.com: restart flanneld$/);
     assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
   });
 
   it("does not require an empty plan afterwards for an `always` resource", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.works = false;
-    const outs = await update(playedProvider(hosts, { always: true, remember: () => ({ backups: 1 }) }), olds, {
+    const outs = await update(fakeProvider(hosts, { always: true, remember: () => ({ backups: 1 }) }), olds, {
       masters: three,
     });
     assert.deepEqual([outs["pending"], outs["backups"]], [[], 1]);
   });
 
   it("runs Preflight's checks during `up` too, before any change", async () => {
-    const hosts = new PlayedHosts(m0);
-    const judge = () => ({ refusals: refusalsSaying("one", "two"), passing: [], notes: [] });
-    const error = await failure(update(playedProvider(hosts, { checkChange: judge }), olds, { masters: three }));
+    const hosts = new FakeSession(m0);
+    const fakeCheck = () => ({ refusals: refusalsWithMessages("one", "two"), passing: [], notes: [] });
+    const error = await failure(update(fakeProvider(hosts, { checkChange: fakeCheck }), olds, { masters: three }));
     assert.match(error.message, /one; two/);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(error.properties?.["masters"], four);
@@ -768,24 +775,24 @@ describe("update", () => {
 
   it("waits for a temporary refusal during `up` too, and collects fresh facts", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
-    const hosts = new PlayedHosts(m0);
-    const passing = [refusalsSaying("the API restarts"), []];
-    const judge = () => ({ refusals: [], passing: passing.shift() ?? [], notes: [] });
-    const updated = update(playedProvider(hosts, { checkChange: judge }), olds, { masters: three });
-    await withPlayedClock(() => updated);
+    const hosts = new FakeSession(m0);
+    const passing = [refusalsWithMessages("the API restarts"), []];
+    const fakeCheck = () => ({ refusals: [], passing: passing.shift() ?? [], notes: [] });
+    const updated = update(fakeProvider(hosts, { checkChange: fakeCheck }), olds, { masters: three });
+    await withFakeClock(() => updated);
     const outs = await updated;
     assert.deepEqual([outs["pending"], hosts.forgot, hosts.left], [[], 1, []]);
     assert.equal(printedMessages[0], "[FlannelNetwork] waiting up to 60 s: the API restarts");
   });
 
   it("fails and stays pending if the hosts are unreachable during verification", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     const plan = () => {
       if (hosts.left.length === 0) throw new FactsUnavailable("the cluster could not be asked: refused");
       return hosts.left.map(restart);
     };
-    const { message, properties } = await failure(update(playedProvider(hosts, { plan }), olds, { masters: three }));
-    assert.equal(message, `the cluster could not be asked: refused${manualEnd("Reaching the hosts")}`);
+    const { message, properties } = await failure(update(fakeProvider(hosts, { plan }), olds, { masters: three }));
+    assert.equal(message, `the cluster could not be asked: refused${manualReference("Reaching the hosts")}`);
     assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
   });
 
@@ -798,7 +805,7 @@ describe("update", () => {
         throw error;
       };
       assert.equal(
-        (await update(playedProvider(new PlayedHosts(m0), { liveOutputs: facts }), olds, { masters: three }))["etcd"],
+        (await update(fakeProvider(new FakeSession(m0), { liveOutputs: facts }), olds, { masters: three }))["etcd"],
         "known",
       );
       assert.equal(
@@ -813,8 +820,8 @@ describe("update makes only the edits that the plan showed", () => {
   const before = fileFactsOf("/etc/x", "a\n");
   const edit = (host: string): Step => ({ do: "edit", host, title: "edit", edit: { before, after: "b\n" } });
   const attempt = async (files: Inputs | undefined) => {
-    const hosts = new PlayedHosts(m0);
-    const provider = playedProvider(hosts, { plan: () => [...hosts.left.map(restart), edit(m1)] });
+    const hosts = new FakeSession(m0);
+    const provider = fakeProvider(hosts, { plan: () => [...hosts.left.map(restart), edit(m1)] });
     const error = await failure(update(provider, { masters: four }, { masters: three, ...(files && { files }) }));
     return { hosts, error };
   };
@@ -847,17 +854,17 @@ describe("update makes only the edits that the plan showed", () => {
 describe("create", () => {
   const create = async (provider: Provider, inputs: Inputs) => provider.create(inputs);
   it("adopts the cluster, does any remaining work, and returns an id", async () => {
-    const hosts = new PlayedHosts();
-    const created = await create(playedProvider(hosts, { liveOutputs: () => ({ fact: 1 }) }), { masters: four });
+    const hosts = new FakeSession();
+    const created = await create(fakeProvider(hosts, { liveOutputs: () => ({ fact: 1 }) }), { masters: four });
     assert.equal(created.id, "flannelnetwork");
     assert.deepEqual(created.outs as Inputs, { masters: four, fact: 1, pending: [], record: {}, unreachable: [] });
     assert.deepEqual(hosts.commands, []);
   });
   it("finishes and records a retirement that was started with another state", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     const leaving = { [m3]: "192.168.55.21" };
     hosts.learn({ decision: decisionToRetire(leaving) });
-    const provider = playedProvider(hosts);
+    const provider = fakeProvider(hosts);
     const { inputs } = await checkInputs(provider, {}, { masters: three });
     assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaving) });
     const created = await create(provider, inputs);
@@ -867,40 +874,40 @@ describe("create", () => {
       ["FlannelNetwork: restart flanneld"],
     );
     assert.deepEqual(
-      hosts.asked.map(leavesIn),
+      hosts.asked.map(leavingIn),
       hosts.asked.map(() => leaving),
     );
     // A finished retirement is not planned again.
     hosts.asked.length = 0;
     hosts.learn({ decision: noDecision });
     await checkInputs(provider, inputs, { masters: three });
-    assert.deepEqual(hosts.asked.map(leavesIn), [{}]);
+    assert.deepEqual(hosts.asked.map(leavingIn), [{}]);
   });
   describe("Preflight decides which hosts leave", () => {
-    const judge = () => ({ refusals: [], passing: [], notes: [] });
+    const fakeCheck = () => ({ refusals: [], passing: [], notes: [] });
     const leaves = { [m3]: "192.168.55.21" };
-    const first = (hosts: PlayedHosts, decision: Decision) =>
-      playedProvider(hosts, { checkChange: judge, decide: () => Promise.resolve(decision) });
+    const first = (hosts: FakeSession, decision: Decision) =>
+      fakeProvider(hosts, { checkChange: fakeCheck, decide: () => Promise.resolve(decision) });
 
     it("decides without a state too, and shares the decision with all later resources", async () => {
-      const hosts = new PlayedHosts();
+      const hosts = new FakeSession();
       const { inputs } = await checkInputs(first(hosts, decisionToRetire(leaves)), {}, { masters: three });
       assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaves) });
       assert.deepEqual(retirementsIn(hosts.learnt.decision), leaves);
     });
     it("reports only the decision's refusals if it has any", async () => {
-      const provider = first(new PlayedHosts(), { ...noDecision, refusals: refusalsSaying("it has a new name") });
+      const provider = first(new FakeSession(), { ...noDecision, refusals: refusalsWithMessages("it has a new name") });
       const { failures } = await checkInputs(provider, { masters: four }, { masters: three });
       assert.deepEqual(failures, [
-        { property: "", reason: `refused, nothing was touched: it has a new name${manualEnd()}` },
+        { property: "", reason: `refused, nothing was touched: it has a new name${manualReference()}` },
       ]);
     });
   });
   it("leaves no resource after a failure: neither an id nor properties", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.broken = m0;
-    const error = await failure(create(playedProvider(hosts), { masters: four }));
-    assert.equal(untimed(error.message), `${m0} is gone\\x1b[2J\n${inStep(m0)}`);
+    const error = await failure(create(fakeProvider(hosts), { masters: four }));
+    assert.equal(maskDuration(error.message), `${m0} is gone\\x1b[2J\n${inStep(m0)}`);
     for (const key of ["id", "properties", "reasons"]) assert.equal(key in error, false, key);
   });
 });
@@ -909,7 +916,7 @@ describe("read", () => {
   const props = { masters: four, etcd: "known", pending: [label(m2)], record: { x: 1 } };
 
   it("keeps the pending steps, and adds the steps that the hosts still need, without duplicates", async () => {
-    const found = await read(playedProvider(new PlayedHosts(m2, m0)), props);
+    const found = await read(fakeProvider(new FakeSession(m2, m0)), props);
     assert.deepEqual(found, { ...props, pending: [label(m2), label(m0)], unreachable: [] });
     assert.deepEqual(
       printedMessages,
@@ -917,15 +924,15 @@ describe("read", () => {
     );
   });
   it("keeps the pending steps of a failure even if the hosts show nothing to do", async () => {
-    const provider = playedProvider(new PlayedHosts());
+    const provider = fakeProvider(new FakeSession());
     const found = await read(provider, props);
     assert.deepEqual(found["pending"], [label(m2)]);
     assert.equal(await changes(provider, found, { masters: four }), true);
   });
   it("still shows a change after a failed update and a refresh", async () => {
-    const hosts = new PlayedHosts(m0);
+    const hosts = new FakeSession(m0);
     hosts.broken = m0;
-    const provider = playedProvider(hosts);
+    const provider = fakeProvider(hosts);
     const saved = (await failure(update(provider, { masters: four }, { masters: three }))).properties ?? assert.fail();
     hosts.left = [];
     const refreshed = await read(provider, saved);
@@ -934,22 +941,22 @@ describe("read", () => {
     assert.equal(await changes(provider, refreshed, { masters: four }), true);
   });
   it("changes nothing", async () => {
-    const hosts = new PlayedHosts(m0);
-    await read(playedProvider(hosts), props);
+    const hosts = new FakeSession(m0);
+    await read(fakeProvider(hosts), props);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
   });
   it("does not query retired hosts", async () => {
-    const hosts = new PlayedHosts();
+    const hosts = new FakeSession();
     const retired = { [m3]: "192.168.55.21" };
-    await read(playedProvider(hosts), { masters: three, retired, leaving: retired });
+    await read(fakeProvider(hosts), { masters: three, retired, leaving: retired });
     assert.deepEqual(
-      [leavesIn(hosts.asked[0]), retiredMasters(hosts.asked[0]?.change ?? assert.fail())],
+      [leavingIn(hosts.asked[0]), retiredMasters(hosts.asked[0]?.change ?? assert.fail())],
       [{}, retired],
     );
   });
   it("refreshes the outputs, but keeps their last values if a host is unreachable", async () => {
-    const hosts = new PlayedHosts();
-    const provider = playedProvider(hosts, { liveOutputs: () => ({ etcd: "new" }) });
+    const hosts = new FakeSession();
+    const provider = fakeProvider(hosts, { liveOutputs: () => ({ etcd: "new" }) });
     assert.equal((await read(provider, props))["etcd"], "new");
     hosts.world = unreachable(hosts.world, m1);
     const found = await read(provider, props);
@@ -957,7 +964,7 @@ describe("read", () => {
     assert.deepEqual(found["unreachable"], [`${m1}: ${m1}: Timed out while waiting for handshake`]);
   });
   it("marks a missing archive as pending", async () => {
-    const provider = playedProvider(new PlayedHosts(m0), {
+    const provider = fakeProvider(new FakeSession(m0), {
       always: true,
       lost: () => Promise.resolve(["the archive is gone"]),
     });
@@ -970,8 +977,8 @@ describe("read", () => {
       seen.push(world, stayingAs(change, "master"), outputs);
       return ["the CA is doubled"];
     };
-    const hosts = new PlayedHosts(m0);
-    const found = await read(playedProvider(hosts, { notes }), { ...props, pending: [] });
+    const hosts = new FakeSession(m0);
+    const found = await read(fakeProvider(hosts, { notes }), { ...props, pending: [] });
     assert.deepEqual(found["pending"], [label(m0)]);
     assert.deepEqual(printedMessages, [`[FlannelNetwork] ${drift(m0)}`, "[FlannelNetwork] drift: the CA is doubled"]);
     assert.deepEqual(seen, [hosts.world, four, { ...props, pending: [] }]);
@@ -980,23 +987,23 @@ describe("read", () => {
   const throwing = (): never => {
     throw new Error("no answer");
   };
-  const silent = new PlayedHosts();
+  const silent = new FakeSession();
   silent.seen = throwing;
   const cases: [what: string, provider: Provider][] = [
-    ["the session", plainProvider(kindOf(new PlayedHosts()), throwing)],
-    ["collecting facts", playedProvider(silent)],
-    ["the plan", playedProvider(new PlayedHosts(), { plan: throwing })],
-    ["the notes", playedProvider(new PlayedHosts(), { notes: throwing })],
+    ["the session", plainProvider(kindOf(new FakeSession()), throwing)],
+    ["collecting facts", fakeProvider(silent)],
+    ["the plan", fakeProvider(new FakeSession(), { plan: throwing })],
+    ["the notes", fakeProvider(new FakeSession(), { notes: throwing })],
     [
       "the archive",
-      playedProvider(new PlayedHosts(), { always: true, lost: () => Promise.reject(new Error("no answer")) }),
+      fakeProvider(new FakeSession(), { always: true, lost: () => Promise.reject(new Error("no answer")) }),
     ],
   ];
   for (const [what, provider] of cases)
     it(`does not throw if ${what} fails`, async () =>
       assert.deepEqual(await read(provider, props), { ...props, unreachable: ["no answer"] }));
   it("does not throw for a state without properties", async () =>
-    assert.deepEqual((await playedProvider(new PlayedHosts()).read?.("id", undefined))?.props, {
+    assert.deepEqual((await fakeProvider(new FakeSession()).read?.("id", undefined))?.props, {
       pending: [],
       unreachable: [],
     }));
@@ -1004,7 +1011,7 @@ describe("read", () => {
 
 describe("delete", () => {
   it("only removes the resource from the state, and contacts no host", async () => {
-    const provider = plainProvider(kindOf(new PlayedHosts()), () => assert.fail("a session was asked for"));
+    const provider = plainProvider(kindOf(new FakeSession()), () => assert.fail("a session was asked for"));
     assert.equal(await provider.delete?.("id", { masters: four }), undefined);
   });
 });

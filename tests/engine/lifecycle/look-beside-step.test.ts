@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { it } from "node:test";
 import { changeWithout, master } from "../../support/world.ts";
-import { playedLooks } from "./fake-facts.ts";
+import { fakeFactCache } from "./fake-facts.ts";
 
 it("facts that were requested before a step finished are not reused by later requests", async () => {
   const change = changeWithout(4, [3]);
@@ -11,7 +11,7 @@ it("facts that were requested before a step finished are not reused by later req
   const balancersAnswer = once(balancers, "answer");
   let standing = "before the step";
   // Each probe fails, and its error message serves as the host's facts.
-  const { looks } = playedLooks(change.settings, async ({ name }) => {
+  const { looks } = fakeFactCache(change.settings, async ({ name }) => {
     const seen = standing;
     if (name in change.settings.loadBalancers) await balancersAnswer;
     throw new Error(seen);

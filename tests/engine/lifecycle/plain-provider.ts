@@ -4,27 +4,27 @@ import { type Properties, engineProvider, unhideProperties } from "../../../prov
 
 export function plainProvider(...[kind, session]: Parameters<typeof engineProvider>): pulumi.dynamic.ResourceProvider {
   const provider = engineProvider(kind, session);
-  const inPlain = (properties: unknown): Properties => unhideProperties(properties as Properties);
-  const failedInPlain = (error: unknown): never => {
-    if (error instanceof Error && "properties" in error) error.properties = inPlain(error.properties);
+  const unhide = (properties: unknown): Properties => unhideProperties(properties as Properties);
+  const rethrowUnhidden = (error: unknown): never => {
+    if (error instanceof Error && "properties" in error) error.properties = unhide(error.properties);
     throw error;
   };
   return {
     ...provider,
     check: async (olds, news) => {
       const result = (await provider.check?.(olds, news)) ?? {};
-      return { ...result, inputs: inPlain(result.inputs) };
+      return { ...result, inputs: unhide(result.inputs) };
     },
     create: async (inputs) => {
-      const made = await provider.create(inputs).catch(failedInPlain);
-      return { ...made, outs: inPlain(made.outs) };
+      const made = await provider.create(inputs).catch(rethrowUnhidden);
+      return { ...made, outs: unhide(made.outs) };
     },
     read: async (id, props) => {
       const found = (await provider.read?.(id, props)) ?? {};
-      return { ...found, props: inPlain(found.props) };
+      return { ...found, props: unhide(found.props) };
     },
     update: async (id, olds, news) => ({
-      outs: inPlain((await provider.update?.(id, olds, news).catch(failedInPlain))?.outs),
+      outs: unhide((await provider.update?.(id, olds, news).catch(rethrowUnhidden))?.outs),
     }),
   };
 }

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { type FreshPlan, reasonUndone } from "../../../providers/engine/lifecycle/apply-read-back.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, Planner, World } from "../../../providers/engine/model/world.ts";
-import { planAuthority } from "../../../providers/resources/certificate-authority/plan.ts";
+import { planCaHandOvers } from "../../../providers/resources/certificate-authority/plan.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import {
@@ -18,15 +18,19 @@ import {
   worldAfter,
 } from "../../support/world.ts";
 
-const whyUndone = (step: Step, fresh: FreshPlan) => reasonUndone(step, fresh, retirementChain);
+const undoneReason = (step: Step, fresh: FreshPlan) => reasonUndone(step, fresh, retirementChain);
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 /** Gives the controllers' lease to master-1, as after the leaving master has released it. */
-const handed = (world: World): World => withCluster(world, { controllers: { "kube-scheduler": m1 } });
-const seen = (plan: Planner, world: World, change: Change): FreshPlan => ({ world, change, due: plan(world, change) });
+const withLeaseMoved = (world: World): World => withCluster(world, { controllers: { "kube-scheduler": m1 } });
+const replan = (plan: Planner, world: World, change: Change): FreshPlan => ({
+  world,
+  change,
+  due: plan(world, change),
+});
 
 /** Finds the chain's first step of this kind, with its planner and the facts just before it. */
-function first(does: Step["do"], number = 0): { step: Step; plan: Planner; world: World; change: Change } {
+function firstStep(does: Step["do"], number = 0): { step: Step; plan: Planner; world: World; change: Change } {
   const removed = removalPlanOf(4, [3]);
   let world = removed.world;
   const { change } = removed;
@@ -38,19 +42,23 @@ function first(does: Step["do"], number = 0): { step: Step; plan: Planner; world
     }
   return found[number] ?? assert.fail(`no step ${does}`);
 }
-const planners = (change: Change): Planner[] => [planAuthority, planDrain, ...change.removals.map(({ plan }) => plan)];
+const planners = (change: Change): Planner[] => [
+  planCaHandOvers,
+  planDrain,
+  ...change.removals.map(({ plan }) => plan),
+];
 
 describe("every step of a removal", () => {
   it("counts as undone until the hosts show its effect", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const kinds = new Set<string>();
-    let now = handed(world);
+    let current = withLeaseMoved(world);
     for (const plan of planners(change))
-      for (let step = plan(now, change)[0]; step !== undefined; step = plan(now, change)[0]) {
+      for (let step = plan(current, change)[0]; step !== undefined; step = plan(current, change)[0]) {
         kinds.add(step.do);
-        assert.equal(whyUndone(step, seen(plan, now, change)), "the hosts show it undone", step.title);
-        now = worldAfter(now, step);
-        assert.equal(whyUndone(step, seen(plan, now, change)), undefined, step.title);
+        assert.equal(undoneReason(step, replan(plan, current, change)), "the hosts show it undone", step.title);
+        current = worldAfter(current, step);
+        assert.equal(undoneReason(step, replan(plan, current, change)), undefined, step.title);
       }
     for (const does of [
       "balance",
@@ -64,31 +72,31 @@ describe("every step of a removal", () => {
       assert.ok(kinds.has(does), `${does} among ${[...kinds].join()}`);
   });
   it("is not affected by a due step of the same kind on another host", () => {
-    const { step, plan, world, change } = first("restart-master");
+    const { step, plan, world, change } = firstStep("restart-master");
     const other: Step = { ...step, host: m0 };
     const due = plan(world, change).filter((step) => step.do !== "restart-master" || step.host === m1);
-    assert.equal(whyUndone(other, { world, change, due }), undefined);
+    assert.equal(undoneReason(other, { world, change, due }), undefined);
   });
 });
 
 describe("if the controllers' leader has changed since the plan was made", () => {
   it("the remaining restarts are reordered, and the restart whose response was lost counts as done", () => {
-    const { step, plan, world, change } = first("restart-master");
+    const { step, plan, world, change } = firstStep("restart-master");
     const restarts = (state: World): string[] =>
       plan(state, change).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
     assert.deepEqual([step.host, ...restarts(world)], [m1, m1, m2, m0]);
     const moved = withCluster(worldAfter(world, step), { controllers: { "kube-scheduler": m2 } });
     assert.deepEqual(restarts(moved), [m0, m2]);
-    assert.equal(whyUndone(step, seen(plan, moved, change)), undefined);
+    assert.equal(undoneReason(step, replan(plan, moved, change)), undefined);
     const last = plan(world, change).find((step) => step.do === "restart-master" && step.host === m2);
-    assert.equal(whyUndone(last ?? assert.fail(), seen(plan, moved, change)), "the hosts show it undone");
+    assert.equal(undoneReason(last ?? assert.fail(), replan(plan, moved, change)), "the hosts show it undone");
   });
 });
 
 describe("conditions that the plan does not cover are checked too", () => {
-  const done = (does: Step["do"], spoil: (world: World) => World, number = 0): string | undefined => {
-    const { step, plan, world, change } = first(does, number);
-    return whyUndone(step, seen(plan, spoil(worldAfter(handed(world), step)), change));
+  const done = (does: Step["do"], alter: (world: World) => World, number = 0): string | undefined => {
+    const { step, plan, world, change } = firstStep(does, number);
+    return undoneReason(step, replan(plan, alter(worldAfter(withLeaseMoved(world), step)), change));
   };
   const same = (world: World): World => world;
 
@@ -133,7 +141,7 @@ describe("conditions that the plan does not cover are checked too", () => {
     );
   });
   it("the load balancer's other servers must be UP", () => {
-    const host = first("balance").step.host;
+    const host = firstStep("balance").step.host;
     assert.equal(
       done("balance", (world) =>
         withBalancer(world, host, ({ stats }) => ({
@@ -149,15 +157,15 @@ describe("conditions that the plan does not cover are checked too", () => {
       done("remove-member", (world) => withEtcd(world, { healthy: false, detail: "it does not commit" }, m1)),
       `${m1}: it does not commit`,
     );
-    const { step, plan, world, change } = first("remove-member");
-    assert.equal(whyUndone(step, seen(plan, worldAfter(world, step), change)), undefined);
-    assert.match(whyUndone(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
+    const { step, plan, world, change } = firstStep("remove-member");
+    assert.equal(undoneReason(step, replan(plan, worldAfter(world, step), change)), undefined);
+    assert.match(undoneReason(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
   });
   it("a step on an unreachable host does not count as done", () => {
-    const { step, world, change } = first("restart-master");
+    const { step, world, change } = firstStep("restart-master");
     const due: Step[] = [];
     assert.equal(
-      whyUndone(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
+      undoneReason(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
       "it cannot be asked",
     );
   });

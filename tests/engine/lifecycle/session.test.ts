@@ -30,7 +30,7 @@ import {
   masterParts,
   mastersOf,
   nodeParts,
-  probed,
+  probeOutput,
   probedAt,
   settingsWith,
 } from "../../support/world.ts";
@@ -45,7 +45,7 @@ writeFileSync(inventoryFile, inventoryText(3));
 after(() => rmSync(sessionFolder, { recursive: true }));
 
 /** A session whose fake hosts form a cluster from which master-3 was retired. */
-class PlayedSession {
+class FakeHostSession {
   readonly session: Session;
   readonly change: Change;
   asked: string[] = [];
@@ -88,7 +88,7 @@ class PlayedSession {
     await new Promise((resolve) => setImmediate(resolve));
     if (isNode) this.running -= 1;
     if (this.silent.has(name)) throw new Error(`${name} is silent`);
-    return { code: 0, stdout: probed(this.#partsOf(name)), stderr: "", took: 1 };
+    return { code: 0, stdout: probeOutput(this.#partsOf(name)), stderr: "", took: 1 };
   }
   #partsOf(name: string) {
     if (name.startsWith("node")) return nodeParts(name, name === this.naming ? 4 : 3);
@@ -113,14 +113,14 @@ afterEach(() => mock.timers.reset());
 
 describe("an unreachable master", () => {
   const asks = async (acknowledge: readonly string[], seconds: number) => {
-    const seen = new PlayedSession(0, acknowledge);
-    seen.silent.add(m3);
-    await seen.look();
+    const fake = new FakeHostSession(0, acknowledge);
+    fake.silent.add(m3);
+    await fake.look();
     mock.timers.tick(seconds * 1000);
-    seen.session.forget();
-    const { world } = await seen.look();
+    fake.session.forget();
+    const { world } = await fake.look();
     assert.deepEqual(world.hosts[m3], { unreachable: `${m3} is silent` });
-    return seen.asked.filter((name) => name === m3).length;
+    return fake.asked.filter((name) => name === m3).length;
   };
   it("is queried every time", async () => assert.equal(await asks([], 1), 1));
   it("is not queried again for five minutes if it is acknowledged as gone", async () => {
@@ -131,28 +131,28 @@ describe("an unreachable master", () => {
 
 describe("nodes", () => {
   it("are all in the World, and are queried 20 at a time", async () => {
-    const seen = new PlayedSession(45);
-    const { world, nodes } = await seen.look();
-    assert.deepEqual([Object.keys(world.nodes).length, nodes.length, seen.most], [45, 45, 20]);
+    const fake = new FakeHostSession(45);
+    const { world, nodes } = await fake.look();
+    assert.deepEqual([Object.keys(world.nodes).length, nodes.length, fake.most], [45, 45, 20]);
   });
   it("are not queried if the control plane has never changed, except for a leaving node", async () => {
-    const seen = new PlayedSession(3);
-    const change = withNodesLeaving(withLeaving(seen.change, {}), asNodes({ [node(7)]: "10.1.1.7" }));
-    await seen.session.look(change, new Set(), ["nodes", "leftovers"]);
+    const fake = new FakeHostSession(3);
+    const change = withNodesLeaving(withLeaving(fake.change, {}), asNodes({ [node(7)]: "10.1.1.7" }));
+    await fake.session.look(change, new Set(), ["nodes", "leftovers"]);
     assert.deepEqual(
-      seen.asked.filter((name) => name.startsWith("node")),
+      fake.asked.filter((name) => name.startsWith("node")),
       [node(7)],
     );
-    const { world } = await seen.session.look(withRetired(change, { [m3]: "192.168.55.21" }));
+    const { world } = await fake.session.look(withRetired(change, { [m3]: "192.168.55.21" }));
     assert.equal(Object.keys(world.nodes).length, 3);
   });
   it("are queried only once by two concurrent requests", async () => {
-    const seen = new PlayedSession(30);
+    const fake = new FakeHostSession(30);
     await Promise.all([
-      seen.session.look(seen.change),
-      seen.session.look(withLeaving(seen.change, {}), new Set(), ["nodes", "undeclared"]),
+      fake.session.look(fake.change),
+      fake.session.look(withLeaving(fake.change, {}), new Set(), ["nodes", "undeclared"]),
     ]);
-    assert.deepEqual([seen.asked.filter((name) => name.startsWith("node")).length, seen.most], [30, 20]);
+    assert.deepEqual([fake.asked.filter((name) => name.startsWith("node")).length, fake.most], [30, 20]);
   });
 
   const cases: [what: string, seconds: number, asks: readonly ExtraFacts[], asked: boolean][] = [
@@ -164,33 +164,33 @@ describe("nodes", () => {
   ];
   for (const [what, seconds, asks, asked] of cases)
     it(`${what}: ${asked ? "queried again" : "not queried again"}, while masters are always queried`, async () => {
-      const seen = new PlayedSession(2);
-      await seen.look();
+      const fake = new FakeHostSession(2);
+      await fake.look();
       mock.timers.tick(seconds * 1000);
-      seen.session.forget();
-      const { nodes, world } = await seen.look(asks);
+      fake.session.forget();
+      const { nodes, world } = await fake.look(asks);
       assert.deepEqual([nodes.length, Object.keys(world.nodes).length], [asked ? 2 : 0, 2]);
-      assert.ok(seen.asked.includes(m0));
+      assert.ok(fake.asked.includes(m0));
     });
   it("are queried again after a step on that node, even if the step failed", async () => {
-    const seen = new PlayedSession(3);
-    await seen.look();
-    await seen.session.step(() => Promise.resolve(), node(1));
-    assert.deepEqual((await seen.look()).nodes, [node(1)]);
-    await assert.rejects(seen.session.step(() => Promise.reject(new Error("no")), node(2)));
-    assert.deepEqual((await seen.look()).nodes, [node(2)]);
-    await seen.session.step(() => Promise.resolve(), m0);
-    assert.deepEqual((await seen.look()).nodes, []);
+    const fake = new FakeHostSession(3);
+    await fake.look();
+    await fake.session.step(() => Promise.resolve(), node(1));
+    assert.deepEqual((await fake.look()).nodes, [node(1)]);
+    await assert.rejects(fake.session.step(() => Promise.reject(new Error("no")), node(2)));
+    assert.deepEqual((await fake.look()).nodes, [node(2)]);
+    await fake.session.step(() => Promise.resolve(), m0);
+    assert.deepEqual((await fake.look()).nodes, []);
   });
   it("are not retried on every request if they are unreachable", async () => {
-    const seen = new PlayedSession(2);
-    seen.silent.add(node(1));
-    const { world } = await seen.look();
+    const fake = new FakeHostSession(2);
+    fake.silent.add(node(1));
+    const { world } = await fake.look();
     assert.deepEqual(world.nodes[node(1)], { unreachable: `${node(1)} is silent` });
-    seen.session.forget();
-    assert.deepEqual((await seen.look()).nodes, []);
+    fake.session.forget();
+    assert.deepEqual((await fake.look()).nodes, []);
     mock.timers.tick(60_000);
-    assert.deepEqual((await seen.look(["nodes"])).nodes, [node(0), node(1)]);
+    assert.deepEqual((await fake.look(["nodes"])).nodes, [node(0), node(1)]);
   });
 });
 
@@ -211,68 +211,68 @@ describe("after a step", () => {
   ];
   for (const [changes, host, asked] of cases)
     it(`on ${host} that changes ${changes}, only the invalidated facts are collected again`, async () => {
-      const seen = new PlayedSession(1);
-      await seen.look();
-      await seen.session.step(() => Promise.resolve(), host, changes);
-      await seen.look();
-      assert.deepEqual(seen.asked.toSorted(), asked.toSorted());
+      const fake = new FakeHostSession(1);
+      await fake.look();
+      await fake.session.step(() => Promise.resolve(), host, changes);
+      await fake.look();
+      assert.deepEqual(fake.asked.toSorted(), asked.toSorted());
     });
   it("a step that does not declare its changes sees only fresh facts", async () => {
-    const seen = new PlayedSession(1);
-    await seen.look();
-    await seen.session.step(() => seen.look(), m0);
-    assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
+    const fake = new FakeHostSession(1);
+    await fake.look();
+    await fake.session.step(() => fake.look(), m0);
+    assert.deepEqual(fake.asked.toSorted(), everything.toSorted());
   });
   it("a step that declares its changes starts with cached facts, and invalidates them when it finishes", async () => {
-    const seen = new PlayedSession(1);
-    await seen.look();
-    await seen.session.step(() => seen.look(), m3, "host");
-    assert.deepEqual(seen.asked, []);
-    await seen.look();
-    assert.deepEqual(seen.asked, [m3]);
+    const fake = new FakeHostSession(1);
+    await fake.look();
+    await fake.session.step(() => fake.look(), m3, "host");
+    assert.deepEqual(fake.asked, []);
+    await fake.look();
+    assert.deepEqual(fake.asked, [m3]);
   });
   it("the PDBs are invalidated by a step on the cluster, but not by a step on a host", async () => {
-    const seen = new PlayedSession(1);
-    seen.withPods = [m3];
-    const { budgets } = (await seen.look(["budgets"])).world;
+    const fake = new FakeHostSession(1);
+    fake.withPods = [m3];
+    const { budgets } = (await fake.look(["budgets"])).world;
     assert.ok(budgets);
-    await seen.session.step(() => Promise.resolve(), m3, "host");
-    assert.equal((await seen.look(["budgets"])).world.budgets, budgets);
-    await seen.session.step(() => Promise.resolve(), m3, "cluster");
-    assert.notEqual((await seen.look(["budgets"])).world.budgets, budgets);
+    await fake.session.step(() => Promise.resolve(), m3, "host");
+    assert.equal((await fake.look(["budgets"])).world.budgets, budgets);
+    await fake.session.step(() => Promise.resolve(), m3, "cluster");
+    assert.notEqual((await fake.look(["budgets"])).world.budgets, budgets);
   });
   it("facts that no step has invalidated are cached for a minute", async () => {
-    const seen = new PlayedSession(1);
-    await seen.look();
+    const fake = new FakeHostSession(1);
+    await fake.look();
     mock.timers.tick(59_000);
-    await seen.look();
-    assert.deepEqual(seen.asked, []);
+    await fake.look();
+    assert.deepEqual(fake.asked, []);
     mock.timers.tick(1000);
-    await seen.look();
-    assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
+    await fake.look();
+    assert.deepEqual(fake.asked.toSorted(), everything.toSorted());
   });
 });
 
 describe("a host that was retired earlier", () => {
   it("is not queried, and is dropped from the change, if nothing refers to it", async () => {
-    const seen = new PlayedSession(2);
-    const { leaving } = await seen.look([], [m3]);
-    assert.deepEqual([leaving, seen.asked.includes(m3)], [[], false]);
+    const fake = new FakeHostSession(2);
+    const { leaving } = await fake.look([], [m3]);
+    assert.deepEqual([leaving, fake.asked.includes(m3)], [[], false]);
   });
   it("stays in the change while a node's flannel lists it, even if it is unreachable", async () => {
-    const seen = new PlayedSession(2);
-    seen.silent.add(m3);
-    seen.naming = node(1);
-    const { leaving, world } = await seen.look(["nodes"], [m3]);
+    const fake = new FakeHostSession(2);
+    fake.silent.add(m3);
+    fake.naming = node(1);
+    const { leaving, world } = await fake.look(["nodes"], [m3]);
     assert.deepEqual([leaving, world.hosts[m3]], [[m3], { unreachable: `${m3} is silent` }]);
     assert.deepEqual(
-      planFlannel(world, seen.change).map(({ do: what, host, apart }) => [what, host, apart]),
+      planFlannel(world, fake.change).map(({ do: what, host, apart }) => [what, host, apart]),
       [
         ["edit", node(1), true],
         ["restart-flannel", node(1), true],
       ],
     );
-    assert.deepEqual(judge(world, seen.change, stayingAs(seen.change, "master")).refusals, []);
+    assert.deepEqual(judge(world, fake.change, stayingAs(fake.change, "master")).refusals, []);
   });
 });
 
@@ -289,16 +289,16 @@ describe("facts from the 30 s before the lock was taken", () => {
     ["are collected again if a host's clock was set back", () => "locked -3600", true],
     ["are collected again if the hosts report no time", () => "locked", true],
   ];
-  for (const [what, line, isAskedAnew] of cases)
+  for (const [what, line, isQueriedAgain] of cases)
     it(what, async () => {
-      const seen = new PlayedSession(0);
-      seen.lockLine = line;
-      await seen.look();
+      const fake = new FakeHostSession(0);
+      fake.lockLine = line;
+      await fake.look();
       mock.timers.tick(30_000);
-      await seen.session.permit(seen.change);
-      await seen.look();
-      await seen.session.close();
-      assert.equal(seen.asked.includes(m3), isAskedAnew);
+      await fake.session.permit(fake.change);
+      await fake.look();
+      await fake.session.close();
+      assert.equal(fake.asked.includes(m3), isQueriedAgain);
     });
 });
 
@@ -311,7 +311,7 @@ describe("the permit to change a host", () => {
       .slice(0, -1)
       .map((line) => JSON.parse(line) as RecordEntry);
   /** Builds a session that records the transcript's content at each request for the lock. */
-  const permitted = (line = "locked") => {
+  const lockingSession = (line = "locked") => {
     const session = new Session(
       retirementChain,
       checkSettings({ ...settingsWith(four), backup: { archive } }),
@@ -336,7 +336,7 @@ describe("the permit to change a host", () => {
   });
 
   it("starts the audit record once, right after the lock is taken", async () => {
-    const { session, asked, permit } = permitted();
+    const { session, asked, permit } = lockingSession();
     assert.equal(existsSync(transcript), false, "who only looks has no record");
     await Promise.all([permit(), permit()]);
     await permit();
@@ -352,13 +352,13 @@ describe("the permit to change a host", () => {
   });
   it("is refused before the lock is requested if the transcript cannot be written", async () => {
     mkdirSync(transcript, { recursive: true });
-    const { session, asked, permit } = permitted();
+    const { session, asked, permit } = lockingSession();
     await assert.rejects(permit(), { name: "Refusal", message: /transcript\.jsonl.*nothing was touched/ });
     assert.deepEqual(asked, []);
     await session.close();
   });
   it("writes nothing to the transcript if another run holds the lock", async () => {
-    const { session, permit } = permitted("held by run x");
+    const { session, permit } = lockingSession("held by run x");
     mock.timers.reset();
     mock.timers.enable({ apis: ["Date", "setTimeout"] });
     const refused = assert.rejects(permit(), { name: "Refusal", message: /another run works on this cluster/ });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { queryEndpoints, queryNodes, queryPods } from "../../../providers/engine/lifecycle/step-context.ts";
-import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
+import { changeWithout, clusterParts, master, probeOutput } from "../../support/world.ts";
 
 const parts = clusterParts(4, [master(3)]);
 const queries = {
@@ -19,7 +19,7 @@ function answering(stdout: string): StepContext {
 
 for (const [part, query] of Object.entries(queries))
   it(`the query for ${part} needs only that part, and fails without it`, async () => {
-    assert.notEqual((await query(answering(probed({ [part]: parts[part] ?? "" })))).length, 0);
+    assert.notEqual((await query(answering(probeOutput({ [part]: parts[part] ?? "" })))).length, 0);
     await assert.rejects(query(answering("")), /could not be asked through master-0.*no answer/);
-    await assert.rejects(query(answering(probed({ [part]: ["Forbidden", 1] }))), /Forbidden/);
+    await assert.rejects(query(answering(probeOutput({ [part]: ["Forbidden", 1] }))), /Forbidden/);
   });

@@ -3,9 +3,9 @@ import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { RunRecord } from "../../../providers/remote/record/run-record.ts";
 
-export type Unrecorded = Pick<RunRecord, "step" | "ended" | "leftBehind" | "readBack" | "require">;
+export type FakeAuditRecord = Pick<RunRecord, "step" | "ended" | "leftBehind" | "readBack" | "require">;
 
-export const silentRecord: Unrecorded = {
+export const silentRecord: FakeAuditRecord = {
   step: (_place, _step, work) => work(),
   ended: () => undefined,
   leftBehind: () => undefined,
@@ -14,7 +14,7 @@ export const silentRecord: Unrecorded = {
 };
 
 /** Returns a fake audit record that appends one line to `messages` for each call. */
-export function toldRecord(messages: string[]): Unrecorded {
+export function loggingRecord(messages: string[]): FakeAuditRecord {
   return {
     ...silentRecord,
     step: (place, { host }, work) => {
@@ -28,7 +28,7 @@ export function toldRecord(messages: string[]): Unrecorded {
 }
 
 /** A base class that stores shared facts as a real session does. */
-export class Learning {
+export class SharedFactsHolder {
   readonly driver = sshDriver;
   learnt: SharedFacts = noSharedFacts;
   learn(more: Partial<SharedFacts>): void {

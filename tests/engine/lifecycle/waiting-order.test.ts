@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import {
-  balancerTurns,
+  balancerBatches,
   declaredResources,
-  waitingOrder,
+  resourceDependencies,
 } from "../../../providers/engine/lifecycle/declared-resources.ts";
-import { requireWholeRun } from "../../../providers/engine/lifecycle/lifecycle.ts";
+import { refuseSkippedResources } from "../../../providers/engine/lifecycle/lifecycle.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
@@ -42,7 +42,7 @@ describe("the batches of load balancers", () => {
   for (const [what, sorts, turns] of cases)
     it(what, () => {
       const settings = settingsWithBalancers(sorts);
-      const found = balancerTurns(Object.keys(settings.loadBalancers), settings);
+      const found = balancerBatches(Object.keys(settings.loadBalancers), settings);
       assert.equal(found.map((turn) => turn.join("").replaceAll("lb-", "")).join(" "), turns);
     });
 });
@@ -50,7 +50,7 @@ describe("the batches of load balancers", () => {
 describe("the dependencies between resources", () => {
   it("the snapshot runs in parallel with the backup, and the controllers with the load balancers", () =>
     assert.deepEqual(
-      [...waitingOrder(retirementChain, settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10),
+      [...resourceDependencies(retirementChain, settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10),
       [
         ["Preflight", []],
         ["MasterBackup", ["Preflight"]],
@@ -66,13 +66,15 @@ describe("the dependencies between resources", () => {
     ));
 
   it("without load balancers, the drain waits for the controllers", () =>
-    assert.deepEqual(waitingOrder(retirementChain, settingsWithBalancers([])).get("NodeDrain"), ["Controllers"]));
+    assert.deepEqual(resourceDependencies(retirementChain, settingsWithBalancers([])).get("NodeDrain"), [
+      "Controllers",
+    ]));
 
   it("nothing is changed before both backups, and from the drain on each resource waits for all earlier ones", () => {
     const sort = fc.constantFrom<BalancerSort>("reloads", "restarts", "command");
     fc.assert(
       fc.property(fc.array(sort, { maxLength: 6 }), (sorts) => {
-        const order = waitingOrder(retirementChain, settingsWithBalancers(sorts));
+        const order = resourceDependencies(retirementChain, settingsWithBalancers(sorts));
         const labels = [...order.keys()];
         const drain = labels.indexOf("NodeDrain");
         assert.ok(labels.indexOf("EtcdMembership") > drain);
@@ -92,7 +94,7 @@ describe("the check for skipped resources", () => {
   const settings = settingsWithBalancers(["reloads", "reloads", "reloads", "command"]);
   const backedUp = ["Preflight", "MasterBackup", "EtcdSnapshot", "CertificateAuthority"];
   const check = (label: string, checked: readonly string[]): void =>
-    requireWholeRun(
+    refuseSkippedResources(
       {
         chain: retirementChain,
         settings,
@@ -139,7 +141,9 @@ it("the plan, its details and its hash do not depend on the order in which the r
       for (const { title } of steps) pages.detail(label, title);
     }
     assert.equal(
-      await pages.showPlan(world, change, mastersOf(4), [...waitingOrder(retirementChain, change.settings).keys()]),
+      await pages.showPlan(world, change, mastersOf(4), [
+        ...resourceDependencies(retirementChain, change.settings).keys(),
+      ]),
       undefined,
     );
     return shown;

@@ -16,10 +16,10 @@ import {
   clientUrlsOn,
   etcdAddress,
   etcdHost,
-  etcdHostLines,
+  etcdHostEntries,
   mixed,
   singleMember,
-  threeApart,
+  threeDedicatedHosts,
   worldWithEtcdOn,
 } from "../../support/etcd-hosts-world.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
@@ -28,12 +28,17 @@ import { master, masterAddress, mastersOf, memberIdOf, settingsWith, worldAfter 
 const count = 4;
 const numbers = [0, 1, 2, 3];
 
-function seen(places: EtcdHosts, leaving: readonly number[], acknowledge: readonly string[] = [], declared = true) {
+function buildCluster(
+  places: EtcdHosts,
+  leaving: readonly number[],
+  acknowledge: readonly string[] = [],
+  declared = true,
+) {
   const pick = (stays: boolean) =>
     Object.fromEntries(numbers.filter((n) => leaving.includes(n) !== stays).map((n) => [master(n), masterAddress(n)]));
   const settings = checkSettings({
     ...settingsWith(pick(true), acknowledge),
-    ...(declared && { etcd: { hosts: etcdHostLines(places) } }),
+    ...(declared && { etcd: { hosts: etcdHostEntries(places) } }),
   });
   const world = worldWithEtcdOn(places, leaving, declared);
   const change: Change = withLeaving(
@@ -43,13 +48,13 @@ function seen(places: EtcdHosts, leaving: readonly number[], acknowledge: readon
   return { world, change: withObservedNames(world, change) };
 }
 
-const refusalsTold = (world: World, change: Change, before?: Record<string, string>): string[] => {
+const refusalMessages = (world: World, change: Change, before?: Record<string, string>): string[] => {
   const { refusals, passing } = judge(world, change, before);
   return [...refusals, ...passing];
 };
 
 /** Runs every step of the chain, planning each from the facts that the previous step leaves. */
-function carriedOut(world: World, change: Change): { steps: (readonly [string, Step])[]; then: World } {
+function runAllSteps(world: World, change: Change): { steps: (readonly [string, Step])[]; then: World } {
   let then = world;
   const steps = declaredResources(retirementChain, change.settings).flatMap(({ kind, inputs }) =>
     kind.plan(then, change, inputs).map((step) => {
@@ -61,30 +66,30 @@ function carriedOut(world: World, change: Change): { steps: (readonly [string, S
 }
 const left = (world: World, change: Change): Step[] => change.removals.flatMap(({ plan }) => plan(world, change));
 
-function staysAsItIs(places: EtcdHosts): void {
-  const { world, change } = seen(places, [3]);
-  assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
-  const { steps, then } = carriedOut(world, change);
+function assertEtcdUnchanged(places: EtcdHosts): void {
+  const { world, change } = buildCluster(places, [3]);
+  assert.deepEqual(refusalMessages(world, change, mastersOf(count)), []);
+  const { steps, then } = runAllSteps(world, change);
   assert.ok(!steps.some(([type]) => type === "EtcdMembership"));
   assert.deepEqual(left(then, change), []);
 }
 
 describe("etcd on dedicated hosts", () => {
   it("is adopted, and the snapshot is taken on an etcd host", () => {
-    const { world, change } = seen(threeApart, []);
-    assert.deepEqual(refusalsTold(world, change), []);
+    const { world, change } = buildCluster(threeDedicatedHosts, []);
+    assert.deepEqual(refusalMessages(world, change), []);
     const steps = planSnapshot(world, change);
     assert.deepEqual(
       steps.map(({ do: what, host }) => `${what} ${host}`),
-      [...threeApart.map((host) => `backup ${host}`), `snapshot ${etcdHost(2)}`],
+      [...threeDedicatedHosts.map((host) => `backup ${host}`), `snapshot ${etcdHost(2)}`],
     );
     assert.match(steps.at(-1)?.commands?.[0] ?? "", new RegExp(`--endpoints https://${etcdAddress(2)}:2379 `));
   });
 
   it("is unchanged when a master leaves", () => {
-    const { world, change } = seen(threeApart, [3]);
-    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
-    const { steps, then } = carriedOut(world, change);
+    const { world, change } = buildCluster(threeDedicatedHosts, [3]);
+    assert.deepEqual(refusalMessages(world, change, mastersOf(count)), []);
+    const { steps, then } = runAllSteps(world, change);
     const types = new Set(steps.map(([type]) => type));
     assert.ok(types.has("StaticPods") && types.has("MasterConfig") && types.has("NodeRemoval"));
     for (const type of ["EtcdMembership", "FlannelNetwork", "CertificateAuthority"]) assert.ok(!types.has(type), type);
@@ -92,9 +97,9 @@ describe("etcd on dedicated hosts", () => {
   });
 
   it("keeps its CA when the first master leaves, while the OpenShift CA's serial is handed over", () => {
-    const { world, change } = seen(threeApart, [0]);
-    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
-    const { steps, then } = carriedOut(world, change);
+    const { world, change } = buildCluster(threeDedicatedHosts, [0]);
+    assert.deepEqual(refusalMessages(world, change, mastersOf(count)), []);
+    const { steps, then } = runAllSteps(world, change);
     const handed = steps.flatMap(([, step]) => (step.do === "hand-over" ? [`${step.authority} ${step.host}`] : []));
     assert.deepEqual(
       handed,
@@ -104,42 +109,42 @@ describe("etcd on dedicated hosts", () => {
   });
 
   it("is reported by host name if its hosts are not declared", () => {
-    const { world, change } = seen(threeApart, [], [], false);
-    assert.deepEqual(refusalsTold(world, change), [
-      `no master runs a member of etcd, and theirs is at ${clientUrlsOn(threeApart).join(", ")}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
+    const { world, change } = buildCluster(threeDedicatedHosts, [], [], false);
+    assert.deepEqual(refusalMessages(world, change), [
+      `no master runs a member of etcd, and theirs is at ${clientUrlsOn(threeDedicatedHosts).join(", ")}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
     ]);
   });
 
   it("blocks a removal if a member on any host is unhealthy", () => {
-    const { world, change } = seen(threeApart, [3]);
+    const { world, change } = buildCluster(threeDedicatedHosts, [3]);
     const facts = world.hosts[etcdHost(1)] as MasterFacts;
-    const ill = {
+    const unhealthy = {
       ...facts,
       etcd: facts.etcd && { ...facts.etcd, healthy: false, detail: "context deadline exceeded" },
     };
-    const masters = { ...world.hosts, [etcdHost(1)]: ill };
+    const masters = { ...world.hosts, [etcdHost(1)]: unhealthy };
     assert.match(
-      refusalsTold({ ...world, hosts: masters }, change, mastersOf(count)).join("\n"),
+      refusalMessages({ ...world, hosts: masters }, change, mastersOf(count)).join("\n"),
       /the etcd member on etcd-1\.example\.com is not healthy \(context deadline exceeded\): .*; repair it first/,
     );
   });
 
   it("does not make two masters enough, however many members it has", () => {
-    const { world, change } = seen(threeApart, [2, 3]);
-    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), [
+    const { world, change } = buildCluster(threeDedicatedHosts, [2, 3]);
+    assert.deepEqual(refusalMessages(world, change, mastersOf(count)), [
       "2 masters are left: acknowledge `below-three-masters` to accept it",
     ]);
   });
 });
 
 describe("etcd on two of four masters and one other host", () => {
-  it("etcd is unchanged when a master without a member leaves", () => staysAsItIs(mixed));
+  it("etcd is unchanged when a master without a member leaves", () => assertEtcdUnchanged(mixed));
 
   it("a leaving master's member is removed from etcd and from the other host's etcd.conf", () => {
     const risks = ["below-three-masters", "even-members"];
-    const { world, change } = seen(mixed, [1], risks);
-    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
-    const { steps, then } = carriedOut(world, change);
+    const { world, change } = buildCluster(mixed, [1], risks);
+    assert.deepEqual(refusalMessages(world, change, mastersOf(count)), []);
+    const { steps, then } = runAllSteps(world, change);
     const hostSteps = steps.flatMap(([type, step]) => (type === "EtcdMembership" ? [step] : []));
     const removed = hostSteps.flatMap((step) => (step.do === "remove-member" ? [step.member] : []));
     assert.deepEqual(removed, [memberIdOf(1)]);
@@ -151,15 +156,15 @@ describe("etcd on two of four masters and one other host", () => {
 
 describe("etcd on one of four masters", () => {
   it("is adopted unchanged", () => {
-    const { world, change } = seen(singleMember, []);
-    assert.deepEqual(refusalsTold(world, change), []);
+    const { world, change } = buildCluster(singleMember, []);
+    assert.deepEqual(refusalMessages(world, change), []);
   });
 
-  it("etcd is unchanged when a master without a member leaves", () => staysAsItIs(singleMember));
+  it("etcd is unchanged when a master without a member leaves", () => assertEtcdUnchanged(singleMember));
 
   it("the master with the only member cannot leave", () => {
-    const { world, change } = seen(singleMember, [0]);
-    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), [
+    const { world, change } = buildCluster(singleMember, [0]);
+    assert.deepEqual(refusalMessages(world, change, mastersOf(count)), [
       "etcd runs on master-0.example.com alone: let openshift-ansible add members on hosts that stay, run `pulumi up`, and retire then",
     ]);
   });

@@ -1,10 +1,10 @@
 /** Tests adoption and retirement of hosts whose names differ between the configuration, the cluster, etcd and the host. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
-import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { type BalancerFacts, parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { inventoryFiles } from "../../../providers/cluster/inventory/facts.ts";
-import { type MasterFacts, masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { type MasterFacts, parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { withHostNames, withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { type HostNames, hostNamesOf, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { withDeclaredNames, withObservedNames } from "../../../providers/engine/model/host-names.ts";
@@ -26,7 +26,7 @@ import {
   masterAddress,
   masterParts,
   mastersOf,
-  probed,
+  probeOutput,
   removalPlanOf,
   settingsWith,
   withCluster,
@@ -48,7 +48,7 @@ interface NamesOfHosts {
 }
 
 /** Builds the facts of a healthy cluster that uses these names. */
-function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
+function buildCluster(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
   const { declared, node, hostname = master, line = master } = names;
   const { settings, removals, planners } = removalPlanOf(count, []).change;
   const hosts = (some: readonly number[]): HostAddresses =>
@@ -67,7 +67,7 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<st
   });
   const { lb } = { lb: inventoryText(count).split("[lb]")[1] ?? "" };
   const groups = ["masters", "etcd", "nodes"].map((group) => `[${group}]\n${all.map((n) => `${line(n)}\n`).join("")}`);
-  const raw = clusterFacts(probed({ ...parts, nodes: [nodes, 0] }));
+  const raw = parseClusterFacts(probeOutput({ ...parts, nodes: [nodes, 0] }));
   const pods = Object.fromEntries(leaving.map((n) => [declared(n), raw.pods[master(n)] ?? []]));
   const change: Change = withHostNames(
     withLeaving(
@@ -114,7 +114,7 @@ const namings: Readonly<Record<string, NamesOfHosts>> = {
 for (const [shape, names] of Object.entries(namings))
   describe(shape, () => {
     it("is adopted", () => {
-      const { world, change } = seen([], names);
+      const { world, change } = buildCluster([], names);
       assert.deepEqual(judge(world, change, undefined).refusals, []);
       const { passing, notes } = judge(world, change, undefined);
       assert.deepEqual(passing, []);
@@ -123,7 +123,7 @@ for (const [shape, names] of Object.entries(namings))
       assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
     });
     it("retires one of four masters, and no file that OpenShift reads refers to it afterwards", () => {
-      const { world, change, before } = seen([3], names, hostNamesOf(seen([], names).change));
+      const { world, change, before } = buildCluster([3], names, hostNamesOf(buildCluster([], names).change));
       assert.deepEqual(judge(world, change, before).refusals, []);
       const steps = [planDrain, ...change.removals.map(({ plan }) => plan)].flatMap((plan) => plan(world, change));
       const commands = steps.flatMap((step) => step.commands ?? []).join("\n");
@@ -150,7 +150,7 @@ for (const [shape, names] of Object.entries(namings))
   });
 
 it("refuses to retire a host that cannot be matched with its name in the cluster", () => {
-  const { world, change, before } = seen([3], {
+  const { world, change, before } = buildCluster([3], {
     declared: master,
     node: (n) => `cloud-${n}`,
   });
@@ -167,7 +167,7 @@ it("refuses and lists both Nodes if two match a host, unless one of them was rec
   };
   const stale = "master-3.example.com";
   const with2 = (called?: Record<string, HostNames>) => {
-    const { world, change, before } = seen([], names, called);
+    const { world, change, before } = buildCluster([], names, called);
     assert.ok(isReachable(world.cluster));
     const raw = world.cluster.nodes.map(({ called: nodeName, ...node }) => ({ ...node, name: nodeName ?? node.name }));
     const old = { name: stale, unschedulable: false, ready: false, address: masterAddress(3) };
@@ -178,7 +178,7 @@ it("refuses and lists both Nodes if two match a host, unless one of them was rec
   assert.deepEqual(with2(), [
     `ocp-m3 may be any of 2 Nodes: master-3 (${masterAddress(3)}, Ready), ${stale} (${masterAddress(3)}, NotReady); \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
   ]);
-  assert.deepEqual(with2(hostNamesOf(seen([], names).change)), []);
+  assert.deepEqual(with2(hostNamesOf(buildCluster([], names).change)), []);
 });
 
 describe("APIs and load balancers on port 443, with the controllers on the default port 8444", () => {
@@ -188,12 +188,12 @@ describe("APIs and load balancers on port 443, with the controllers on the defau
     const masters = all.map((n): [string, MasterFacts] => {
       const parts = masterParts(n, count);
       const started = (parts["started"] as string).replace(/^8443 /m, "443 ");
-      return [master(n), masterFacts(probed({ ...parts, "api-port": "443", started }))];
+      return [master(n), parseMasterFacts(probeOutput({ ...parts, "api-port": "443", started }))];
     });
     const balancers = Object.keys(balancerAddresses).map((name): [string, BalancerFacts] => {
       const text = on443(haproxyText(count, name.startsWith("lb-1")));
       const parts = { ...balancerParts(name, count), "config:1": text };
-      return [name, { ...balancerFacts(probed(parts), "/etc/haproxy/haproxy.cfg"), api: `${name}:443` }];
+      return [name, { ...parseBalancerFacts(probeOutput(parts), "/etc/haproxy/haproxy.cfg"), api: `${name}:443` }];
     });
     const state = { ...world, hosts: Object.fromEntries(masters), balancers: Object.fromEntries(balancers) };
     return { world: state, change: withObservedNames(state, change) };

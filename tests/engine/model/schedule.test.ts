@@ -12,7 +12,7 @@ const apart = (host: string): Step => ({ ...restart(host), apart: true });
 const joining = (host: string): Step => ({ ...restart(host), beside: true });
 
 /** Reduces the stages to the hosts of each chain, such as `[["a"], ["b", "b"]]`. */
-const stagesInBrief = (stages: readonly ScheduleStage[]) =>
+const hostsOfStages = (stages: readonly ScheduleStage[]) =>
   stages.map(({ chains }) => chains.map((chain) => chain.map(({ host }) => host)));
 
 describe("scheduleOf", () => {
@@ -46,7 +46,7 @@ describe("scheduleOf", () => {
   for (const [what, steps, stages, atOnce] of cases)
     it(what, () => {
       const found = scheduleOf(steps, 7);
-      assert.deepEqual(stagesInBrief(found), stages);
+      assert.deepEqual(hostsOfStages(found), stages);
       assert.deepEqual(
         found.map((stage) => stage.atOnce),
         atOnce,

@@ -1,13 +1,13 @@
 /** Tests the full text of each page, for a terminal of 80 columns, of which Pulumi uses four for indentation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { endPage } from "../../../providers/engine/pages/end-page.ts";
-import { type PlannedPart, neverAgain, outlineOf } from "../../../providers/engine/pages/outline.ts";
+import { renderRunSummary } from "../../../providers/engine/pages/end-page.ts";
+import { type PlannedPart, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
 import { planPage } from "../../../providers/engine/pages/plan-page.ts";
 import { refusalPage } from "../../../providers/engine/pages/refusal-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
-import { manualEnd, provedRefusals, refusalsSaying } from "../../support/preflight.ts";
+import { manualReference, checkedRefusals, refusalsWithMessages } from "../../support/preflight.ts";
 import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreachable } from "../../support/world.ts";
 import { planOf } from "./plan.ts";
 
@@ -135,11 +135,11 @@ describe("the plan", () => {
 describe("a refusal", () => {
   it("with one reason is a single sentence", () =>
     assert.equal(
-      refusalPage(refusalsSaying("m-1 is down: start it")),
-      `refused, nothing was touched: m-1 is down: start it${manualEnd()}`,
+      refusalPage(refusalsWithMessages("m-1 is down: start it")),
+      `refused, nothing was touched: m-1 is down: start it${manualReference()}`,
     ));
   it("with several reasons lists them in order, up to a limit", () => {
-    const page = refusalPage(refusalsSaying(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
+    const page = refusalPage(refusalsWithMessages(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
     assert.match(page, /^refused, nothing was touched: 100 reasons, to be mended in this order\n {2}1\. reason 0\n/);
     assert.match(page, /\n {2}12\. reason 11\n {2}… and 88 more reasons\n\nMore in \S+$/);
   });
@@ -148,24 +148,27 @@ describe("a refusal", () => {
     const { refusals } = runPreflightChecks(world, change, mastersOf(3));
     assert.equal(refusals.length, 1);
     assert.match(
-      refusalPage(provedRefusals(refusals), change.settings.acknowledge),
+      refusalPage(checkedRefusals(refusals), change.settings.acknowledge),
       /this risk, make this the only `acknowledge` line of Pulumi\.<stack>\.yaml \(docs\/risks\.md\):\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nMore under "etcd" in \S+$/,
     );
   });
   it("for too few masters suggests undoing the change before it offers the risk", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    const page = refusalPage(provedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
+    const page = refusalPage(checkedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
     assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
   });
   it("ends with the manual's sections for its reasons, each listed once", () => {
     const reasons = (["quorum-lost", "no-room", "member-ill"] as const).map((code) => new Refusal(code, "so"));
-    assert.equal(refusalPage(reasons).split("3. so")[1], manualEnd("etcd") + manualEnd("Backups and room").slice(1));
+    assert.equal(
+      refusalPage(reasons).split("3. so")[1],
+      manualReference("etcd") + manualReference("Backups and room").slice(1),
+    );
   });
   it("explains the risk of `host-gone` for a host that may be running, and offers no unrelated remedy", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const before = mastersOf(4);
     const page = (name: string) =>
-      refusalPage(provedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals));
+      refusalPage(checkedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals));
     assert.match(
       page("master-3.example.com"),
       /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]\n\nMore /s,
@@ -175,7 +178,7 @@ describe("a refusal", () => {
 });
 
 it("the summary at the end of a run", () => {
-  const page = endPage({
+  const page = renderRunSummary({
     retired: ["master-3.example.com"],
     adopted: [],
     steps: 42,
@@ -205,7 +208,7 @@ it("the summary's follow-up has at most three lines, and points to the report", 
   const findings = ["/etc/hosts", "/etc/resolv.conf", "/etc/fstab"].flatMap((what) =>
     ["master-0", "master-1"].map((on) => ({ leaving: m3, on, what, lines: [7], outcome: { left: "delete it" } })),
   );
-  const page = endPage({
+  const page = renderRunSummary({
     retired: ["master-3.example.com"],
     adopted: [],
     steps: 42,
@@ -215,7 +218,10 @@ it("the summary's follow-up has at most three lines, and points to the report", 
     backups: `/srv/${"long/".repeat(12)}backups`,
     reports: [{ findings, record: { ...record, credentials: [credential, credential] } }],
     leftBehind: {},
-    never: neverAgain({ world: unreachable(healthyWorld(4), m3), change: changeWithout(4, [3], [`host-gone:${m3}`]) }),
+    never: goneMasterWarnings({
+      world: unreachable(healthyWorld(4), m3),
+      change: changeWithout(4, [3], [`host-gone:${m3}`]),
+    }),
   });
   assert.equal(
     page,

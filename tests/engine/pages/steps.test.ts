@@ -8,7 +8,7 @@ import { type FileReplacement, isReachable } from "../../../providers/formats/fa
 import { maskLine } from "../../../providers/formats/text/mask.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
-import { effort } from "../../support/effort.ts";
+import { cpuMilliseconds } from "../../support/effort.ts";
 import { fileFactsOf, master, memberIdOf, removalPlanOf, withFile } from "../../support/world.ts";
 
 const edit = (before: string, after: string, path = "/etc/origin/master/master-config.yaml"): FileReplacement => ({
@@ -174,7 +174,7 @@ describe("a secret's value is masked, but its name is shown", () => {
     ["quotes", `password="${'\\"'.repeat(100_000)}`],
   ] as const)
     it(`masks a hostile line of ${what} quickly`, () => {
-      const taken = effort(2000, () => diffOf(edit("a\n", `${line}\n`)));
+      const taken = cpuMilliseconds(2000, () => diffOf(edit("a\n", `${line}\n`)));
       assert.ok(taken < 2000, `${taken} ms of the processor's time`);
     });
 });

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
-import { hostAndPort, dropMember, initialCluster } from "../../../providers/formats/etcd/conf.ts";
+import { hostAndPort, dropMember, parseInitialCluster } from "../../../providers/formats/etcd/conf.ts";
 
-const stock = readFileSync(new URL("../../fixtures/etcd.conf", import.meta.url), "utf8");
+const defaultConf = readFileSync(new URL("../../fixtures/etcd.conf", import.meta.url), "utf8");
 const leaving = { name: "master-3.example.com", peerURLs: ["https://192.168.55.21:2380"] };
 
 test("removes the leaving member from the default etcd.conf, and changes nothing else", () => {
-  const { text, dropped } = dropMember(stock, leaving);
+  const { text, dropped } = dropMember(defaultConf, leaving);
   assert.deepEqual(dropped, [{ name: "master-3.example.com", url: "https://192.168.55.21:2380" }]);
-  assert.equal(text, stock.replace(",master-3.example.com=https://192.168.55.21:2380", ""));
+  assert.equal(text, defaultConf.replace(",master-3.example.com=https://192.168.55.21:2380", ""));
   assert.deepEqual(dropMember(text, leaving), { text, dropped: [] });
   assert.deepEqual(
-    initialCluster(text).map(({ name }) => name),
+    parseInitialCluster(text).map(({ name }) => name),
     ["master-0.example.com", "master-1.example.com", "master-2.example.com"],
   );
 });
@@ -120,8 +120,8 @@ test("parses the host and port of a URL", () => {
     port: "2379",
   });
   assert.deepEqual(hostAndPort("http://h"), { host: "h", port: "" });
-  for (const wrong of ["", "https://", "https://a:b", "https://u@h:1", "https://fd00::1:2379"])
-    assert.equal(hostAndPort(wrong), undefined, wrong);
+  for (const invalid of ["", "https://", "https://a:b", "https://u@h:1", "https://fd00::1:2379"])
+    assert.equal(hostAndPort(invalid), undefined, invalid);
 });
 
 test("removes only the member's entries, keeps the order of the others, and is idempotent", () => {
@@ -134,7 +134,7 @@ test("removes only the member's entries, keeps the order of the others, and is i
       (ids, quote, eol) => {
         const entry = (id: number): string => `master-${id}=https://10.0.0.${id}:2380`;
         const file = (list: readonly number[]): string =>
-          stock
+          defaultConf
             .replaceAll("\n", eol)
             .replace(/(?<=^ETCD_INITIAL_CLUSTER=).*?(?=\r?$)/m, quote + list.map(entry).join(",") + quote);
         const gone = ids[1] ?? 0;

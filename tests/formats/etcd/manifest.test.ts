@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { ownEndpoint, probeEndpoints } from "../../../providers/formats/etcd/manifest.ts";
+import { findOwnEndpoint, livenessEndpoints } from "../../../providers/formats/etcd/manifest.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 
 const host = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
@@ -26,7 +26,7 @@ spec:
 ${command.map((word) => `        - ${JSON.stringify(word)}\n`).join("")}
 `;
 /** A YAML alias bomb, in which each line expands to ten times the previous line. */
-const bomb = ["a: &a [x]", ..."b c d e f g h i".split(" ")].reduce((text, key, n, all) => {
+const aliasBomb = ["a: &a [x]", ..."b c d e f g h i".split(" ")].reduce((text, key, n, all) => {
   const before = (all[n - 1] ?? "a").slice(0, 1);
   return `${text}\n${key}: &${key} [${Array.from({ length: 10 }, () => `*${before}`).join(", ")}]`;
 });
@@ -47,7 +47,7 @@ describe("finds the endpoints of the liveness probe", () => {
     ["a command that is no list", "spec: {containers: [{livenessProbe: {exec: {command: {a: --endpoints}}}}]}", []],
     ["a number as a word", "spec: {containers: [{livenessProbe: {exec: {command: [7, --endpoints, 7]}}}]}", []],
   ];
-  for (const [what, yaml, endpoints] of cases) test(what, () => assert.deepEqual(probeEndpoints(yaml), endpoints));
+  for (const [what, yaml, endpoints] of cases) test(what, () => assert.deepEqual(livenessEndpoints(yaml), endpoints));
 });
 
 describe("finds the host's own endpoint", () => {
@@ -60,11 +60,11 @@ describe("finds the host's own endpoint", () => {
     ["and [::1]", "https://[::1]:2379", undefined],
     ["another port is kept", "https://192.168.55.12:4001", "https://192.168.55.12:4001"],
   ];
-  for (const [what, named, value] of cases) test(what, () => assert.equal(ownEndpoint(stock(named), host), value));
+  for (const [what, named, value] of cases) test(what, () => assert.equal(findOwnEndpoint(stock(named), host), value));
 
   test("matches an IPv6 address in any notation", () => {
-    const six = { name: "m", addresses: ["fd00::1"] };
-    assert.equal(ownEndpoint(stock("https://[FD00:0::1]:2379"), six), "https://[FD00:0::1]:2379");
+    const ipv6 = { name: "m", addresses: ["fd00::1"] };
+    assert.equal(findOwnEndpoint(stock("https://[FD00:0::1]:2379"), ipv6), "https://[FD00:0::1]:2379");
   });
 
   for (const other of [
@@ -77,12 +77,12 @@ describe("finds the host's own endpoint", () => {
     "192.168.55.12:2379",
   ])
     test(`refuses the endpoint ${other}`, () =>
-      assert.throws(() => ownEndpoint(stock(other), host), {
+      assert.throws(() => findOwnEndpoint(stock(other), host), {
         name: "Refusal",
         message:
           /^the liveness probe of etcd asks .*, which is not master-1\.example\.com \(192\.168\.55\.12\); put this/,
       }));
-  test("refuses invalid YAML", () => assert.throws(() => ownEndpoint("a: [\n", host), Refusal));
+  test("refuses invalid YAML", () => assert.throws(() => findOwnEndpoint("a: [\n", host), Refusal));
   test("refuses aliases that expand a few lines to a billion nodes", () =>
-    assert.throws(() => ownEndpoint(bomb, host), Refusal));
+    assert.throws(() => findOwnEndpoint(aliasBomb, host), Refusal));
 });

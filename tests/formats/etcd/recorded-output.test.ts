@@ -47,7 +47,7 @@ const status = (text: string): unknown =>
     assert.ok(dbSize >= 20_480 && BigInt(raftIndex) > 3n && BigInt(revision) > 0n);
     return `${memberAt(endpoint, 0)} ${leaderId === "0" ? "none" : "leader"}${errors.map((message) => ` ${message.replace(/^memberID:\d+ /, "").trim()}`).join("")}`;
   });
-const led = ["m1 leader", "m2 leader", "m3 leader"];
+const leaderStatus = ["m1 leader", "m2 leader", "m3 leader"];
 const alarms = (text: string): unknown => etcdctl.parseAlarms(text).map(({ alarm }) => alarm);
 const count = (text: string): unknown => etcdctl.parseCount(text);
 const readSnapshotStatus = (text: string): unknown => {
@@ -79,12 +79,12 @@ const rows: readonly ReadingCase[] = [
   ["member list, quorum again", readMemberNames, three],
   ["member list, NOSPACE", readMemberNames, three],
   ["endpoint status", status, /endpoint status: cannot/],
-  ["endpoint status, json", status, led],
-  ["endpoint status, one stalled, json", status, led.slice(0, 2)],
-  ["endpoint status, one down, json", status, led.slice(0, 2)],
+  ["endpoint status, json", status, leaderStatus],
+  ["endpoint status, one stalled, json", status, leaderStatus.slice(0, 2)],
+  ["endpoint status, one down, json", status, leaderStatus.slice(0, 2)],
   ["endpoint status of the one down, json", status, outside],
   ["endpoint status, no quorum, json", status, ["m1 none"]],
-  ["endpoint status, NOSPACE, json", status, led],
+  ["endpoint status, NOSPACE, json", status, leaderStatus],
   ["endpoint health", health, [], threeHealthy],
   ["endpoint health of one", health, [], ["m1 true"]],
   ["endpoint health, one stalled", health, [], twoUp],
@@ -106,7 +106,7 @@ const rows: readonly ReadingCase[] = [
 ];
 
 /** The cases in which a version gives a different result. */
-const otherwise: Readonly<Record<string, readonly ReadingCase[]>> = {
+const casesByVersion: Readonly<Record<string, readonly ReadingCase[]>> = {
   "3.3.25": [
     ["endpoint status of the one down, json", status, []],
     ["alarm list, NOSPACE", alarms, ["NOSPACE", "NOSPACE"]],
@@ -114,11 +114,11 @@ const otherwise: Readonly<Record<string, readonly ReadingCase[]>> = {
   "3.4.23": [
     ["endpoint status of the one down, json", status, []],
     ["endpoint status, no quorum, json", status, ["m1 none etcdserver: no leader"]],
-    ["endpoint status, NOSPACE, json", status, led.map((leader) => `${leader} alarm:NOSPACE`)],
+    ["endpoint status, NOSPACE, json", status, leaderStatus.map((leader) => `${leader} alarm:NOSPACE`)],
     ["member list, a learner unstarted", readMemberNames, unstarted],
     ["member list, a learner", readMemberNames, [...three, "m4 m4 m4"]],
     ["v2 member list, a learner", readMemberNames, [...three, "m4 m4 m4"]],
-    ["endpoint status, a learner, json", status, [...led, "m4 leader"]],
+    ["endpoint status, a learner, json", status, [...leaderStatus, "m4 leader"]],
     ["endpoint health, a learner", health, [], [...threeHealthy, "m4 false"]],
   ],
 };
@@ -126,13 +126,13 @@ const otherwise: Readonly<Record<string, readonly ReadingCase[]>> = {
 for (const version of versions)
   describe(`etcdctl ${version}`, () => {
     const answers = recordedAnswers(version);
-    const cases = otherwise[version] ?? [];
+    const cases = casesByVersion[version] ?? [];
     const table = [...rows.filter(([name]) => cases.every(([other]) => other !== name)), ...cases];
     for (const [name, read, expected, together = expected] of table) {
       it(name, () => {
         const { stdout, stderr, merged = stdout + stderr } = answers[name] ?? assert.fail("it was not recorded");
-        reads(read, stdout, expected);
-        reads(read, merged, together);
+        assertParses(read, stdout, expected);
+        assertParses(read, merged, together);
       });
     }
 
@@ -148,16 +148,18 @@ for (const version of versions)
     });
 
     it("refuses help text and unknown-command errors", () => {
-      const strange = Object.entries(answers).filter(([, { stdout, stderr }]) => /unknown|USAGE/.test(stdout + stderr));
-      assert.equal(strange.length, unknown[version]);
-      for (const [name, { stdout, stderr }] of strange)
+      const unknownCommands = Object.entries(answers).filter(([, { stdout, stderr }]) =>
+        /unknown|USAGE/.test(stdout + stderr),
+      );
+      assert.equal(unknownCommands.length, unknownCommandCounts[version]);
+      for (const [name, { stdout, stderr }] of unknownCommands)
         for (const [reader, read] of Object.entries(readers))
           if (reader !== "parseHealth") assert.throws(() => read(stdout + stderr), Refusal, `${name}: ${reader}`);
     });
   });
 
 /** How many recorded commands each version lacks. `move-leader` and `hashkv` came in 3.3, and learners in 3.4. */
-const unknown: Readonly<Record<string, number>> = { "3.2.32": 14, "3.3.25": 1, "3.4.23": 0 };
+const unknownCommandCounts: Readonly<Record<string, number>> = { "3.2.32": 14, "3.3.25": 1, "3.4.23": 0 };
 
 const readers: Readonly<Record<string, Reader>> = {
   parseMembers: etcdctl.parseMembers,
@@ -168,7 +170,7 @@ const readers: Readonly<Record<string, Reader>> = {
   parseCount: etcdctl.parseCount,
 };
 
-function reads(read: Reader, text: string, expected: unknown): void {
+function assertParses(read: Reader, text: string, expected: unknown): void {
   if (!(expected instanceof RegExp)) assert.deepEqual(read(text), expected);
   else assert.throws(() => read(text), { name: "Refusal", message: expected });
 }

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { disableHostServers, dropHostServers, serverEntries } from "../../../providers/formats/haproxy/edit.ts";
-import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";
 
@@ -19,7 +19,7 @@ describe("a HaproxyConfig", () => {
     assert.equal(dropHostServers(api, elsewhere).config, api);
     assert.equal(disableHostServers(api, elsewhere, true).config, api);
     assert.equal(disableHostServers(api, there, false).config, api);
-    assert.equal(restoreHostServers(api, knownLinesOf(api, [there]), there).config, api);
+    assert.equal(restoreHostServers(api, recordServerLines(api, [there]), there).config, api);
   });
 
   it("becomes a new object with the new lines when an edit changes a file", () => {

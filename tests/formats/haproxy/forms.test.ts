@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Form, forms, type RefusedForm, formText } from "./forms.ts";
-import { dropServers, endedAs, hasHost, restoreServers, serversOf, setDisabled } from "./one-file.ts";
+import { type HaproxyVariant, forms, type ExpectedRefusal, formText } from "./forms.ts";
+import { dropServers, expectedAfterRestore, hasHost, restoreServers, serversOf, setDisabled } from "./one-file.ts";
 
-const isRefused = (drop: Form["drop"]): drop is RefusedForm => "words" in drop;
+const isRefused = (drop: HaproxyVariant["drop"]): drop is ExpectedRefusal => "words" in drop;
 
 function withoutLines(text: string, numbers: readonly number[]): string {
   return text
@@ -12,7 +12,7 @@ function withoutLines(text: string, numbers: readonly number[]): string {
     .join("");
 }
 
-function assertRefused(action: () => unknown, { line, words }: RefusedForm): void {
+function assertRefused(action: () => unknown, { line, words }: ExpectedRefusal): void {
   assert.throws(action, (error: Error) => {
     assert.equal(error.name, "Refusal");
     assert.match(error.message, new RegExp(`^haproxy\\.cfg line ${line} \\(`));
@@ -21,7 +21,7 @@ function assertRefused(action: () => unknown, { line, words }: RefusedForm): voi
   });
 }
 
-function assertDropped(config: string, { who }: Form, lines: readonly number[]): void {
+function assertDropped(config: string, { who }: HaproxyVariant, lines: readonly number[]): void {
   const { text, dropped } = dropServers(config, who);
   assert.deepEqual(
     dropped.map(({ line }) => line),
@@ -31,11 +31,11 @@ function assertDropped(config: string, { who }: Form, lines: readonly number[]):
   assert.equal(hasHost(config, who), lines.length > 0);
   assert.equal(hasHost(text, who), false);
   assert.deepEqual(dropServers(text, who), { text, dropped: [] });
-  assert.deepEqual(restoreServers(text, config, who), { text: endedAs(text, config), restored: dropped });
+  assert.deepEqual(restoreServers(text, config, who), { text: expectedAfterRestore(text, config), restored: dropped });
 }
 
 /** Asserts that disabling and enabling the host's servers changes nothing else, including other servers' states. */
-function assertSwitched(config: string, { who }: Form): void {
+function assertDisableAndEnable(config: string, { who }: HaproxyVariant): void {
   const out = setDisabled(config, who, true);
   const changed = out.changed.map(({ line }) => line);
   assert.equal(withoutLines(out.text, changed), withoutLines(config, changed));
@@ -59,14 +59,14 @@ describe("variants of haproxy.cfg", () => {
     it(`${what}: can be disabled and enabled again`, () => {
       const { disabling } = form;
       if (disabling) assertRefused(() => setDisabled(config, form.who, true), disabling);
-      else assertSwitched(config, form);
+      else assertDisableAndEnable(config, form);
     });
   }
 
   it("each fixture has at least three server addresses, apart from the listed exceptions", () => {
     // A smaller pool cannot show that the neighboring lines are kept. A template's servers come from DNS.
-    const fewer = ["refused-template.cfg", "template-of-all.cfg", "split/haproxy.cfg"];
-    for (const { file } of forms.filter((form) => !fewer.includes(form.file)))
+    const smallPools = ["refused-template.cfg", "template-of-all.cfg", "split/haproxy.cfg"];
+    for (const { file } of forms.filter((form) => !smallPools.includes(form.file)))
       assert.ok(new Set(serversOf(formText(file)).map(({ address }) => address)).size >= 3, file);
   });
 });

@@ -3,22 +3,22 @@ import { readFileSync } from "node:fs";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 
 /** A test case with one file and one leaving host (`who`). Line numbers are 1-based. */
-export interface Form {
+export interface HaproxyVariant {
   readonly file: string;
   readonly who: HostIdentity;
   /** The files, or the folder, that haproxy is started with (`-f`), in order. The default is only `file`. */
   readonly started?: readonly string[];
   /** The lines that `dropServers` removes, or the line and wording of the expected refusal. */
-  readonly drop: readonly number[] | RefusedForm;
+  readonly drop: readonly number[] | ExpectedRefusal;
   /** The expected refusal of `setDisabled(…, true)`, if any. */
-  readonly disabling?: RefusedForm;
+  readonly disabling?: ExpectedRefusal;
   /** The lines whose removal would stop haproxy from starting. This shows that the refusal is needed. */
   readonly without?: readonly number[];
   /** Set if haproxy 1.5 accepts the file but 2.6 rejects it. */
   readonly only15?: true;
 }
 
-export interface RefusedForm {
+export interface ExpectedRefusal {
   readonly line: number;
   readonly words: RegExp;
 }
@@ -31,7 +31,7 @@ const candidate = host("master-1.example.com", "192.0.2.11");
 const two = host("master-2.example.com", "192.0.2.12");
 const three = host("master-3.example.com", "192.0.2.13");
 
-export const forms: readonly Form[] = [
+export const forms: readonly HaproxyVariant[] = [
   { file: "per-port.cfg", who: two, drop: [36, 43, 49] },
   { file: "per-port.cfg", who: host("MASTER-3.example.com"), drop: [37, 44, 50] },
   { file: "commented.cfg", who: two, drop: [22] },

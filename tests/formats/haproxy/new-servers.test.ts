@@ -70,12 +70,12 @@ describe("refuses when the new line cannot be derived with certainty", () => {
     ["a condition", `listen api\n${stock(1)}\n.if true\n${stock(2)}\n.endif\n`, /stands between \.if and \.endif/],
     ["no pool has all", `listen api\n${stock(1)}\n`, /no pool of the API has all other masters/],
   ];
-  for (const [what, text, says] of cases) it(what, () => assert.throws(() => added(text), says));
+  for (const [what, text, pattern] of cases) it(what, () => assert.throws(() => added(text), pattern));
 
   it("if the other masters are reached over another network", () => {
-    const twoHomed = others.map((other, at) => ({ ...other, addresses: [`10.0.0.${at}`, ...other.addresses] }));
+    const dualHomed = others.map((other, at) => ({ ...other, addresses: [`10.0.0.${at}`, ...other.addresses] }));
     assert.throws(
-      () => addHostServers(configOf(pool(stock)), host, twoHomed),
+      () => addHostServers(configOf(pool(stock)), host, dualHomed),
       /by another address than the declared one/,
     );
   });

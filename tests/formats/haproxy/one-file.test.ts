@@ -3,8 +3,16 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { statsOf } from "../../../providers/formats/haproxy/stats.ts";
-import { dropServers, endedAs, hasHost, restoreServers, serversFor, serversOf, setDisabled } from "./one-file.ts";
+import { parseServerStats } from "../../../providers/formats/haproxy/stats.ts";
+import {
+  dropServers,
+  expectedAfterRestore,
+  hasHost,
+  restoreServers,
+  serversFor,
+  serversOf,
+  setDisabled,
+} from "./one-file.ts";
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/haproxy/${name}`, import.meta.url), "utf8");
@@ -368,7 +376,7 @@ describe("property tests", () => {
         assert.equal(once.text, linesExcept(text, ...once.dropped.map(({ line }) => line)));
         assert.deepEqual(dropServers(once.text, who), { text: once.text, dropped: [] });
         assert.deepEqual(restoreServers(once.text, text, who), {
-          text: endedAs(once.text, text),
+          text: expectedAfterRestore(once.text, text),
           restored: once.dropped,
         });
         assert.deepEqual(
@@ -407,18 +415,21 @@ describe("parsing the output of show stat", () => {
       { backend: "atomic-openshift-api", server: "master1", status: "DOWN 1/2", sessions: 0, check: "L4CON" },
       { backend: "atomic-openshift-api", server: "master2", status: "MAINT", sessions: 3, check: "" },
     ];
-    assert.deepEqual(statsOf(fixture("show-stat-1.5.csv")), expected);
-    assert.deepEqual(statsOf(fixture("show-stat-2.6.csv")), expected);
+    assert.deepEqual(parseServerStats(fixture("show-stat-1.5.csv")), expected);
+    assert.deepEqual(parseServerStats(fixture("show-stat-2.6.csv")), expected);
   });
 
   it("finds columns by name, and reads quoted fields", () => {
     const csv = '# pxname,svname,last_chk,status,scur,\napi,m0,"refused, ""no"" route",UP,4,\n\n';
-    assert.deepEqual(statsOf(csv), [{ backend: "api", server: "m0", status: "UP", sessions: 4, check: "" }]);
+    assert.deepEqual(parseServerStats(csv), [{ backend: "api", server: "m0", status: "UP", sessions: 4, check: "" }]);
   });
 
   it("refuses output that is not a table, or is truncated", () => {
-    assert.throws(() => statsOf("Unknown command. Please enter one of:\n"), refusal(/no header.*Unknown command/));
-    assert.throws(() => statsOf(""), refusal(/no header/));
-    assert.throws(() => statsOf("# pxname,svname,scur,status\napi,m0,4\n"), refusal(/line 2 .*cut off/));
+    assert.throws(
+      () => parseServerStats("Unknown command. Please enter one of:\n"),
+      refusal(/no header.*Unknown command/),
+    );
+    assert.throws(() => parseServerStats(""), refusal(/no header/));
+    assert.throws(() => parseServerStats("# pxname,svname,scur,status\napi,m0,4\n"), refusal(/line 2 .*cut off/));
   });
 });

@@ -2,21 +2,21 @@
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import {
-  type FileEntry,
-  type FilePlace,
+  type ServerFileEntry,
+  type ServerFileLocation,
   type ServerEntry,
-  type ServerPlace,
+  type ServerLocation,
   disableHostServers,
   dropHostServers,
   hostServerEntries,
   serverEntries,
 } from "../../../providers/formats/haproxy/edit.ts";
-import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
 
 const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "haproxy.cfg", text }]);
 
 /** Calls `dropHostServers` on a single file. If nothing is removed, the text is returned unchanged. */
-export function dropServers(config: string, host: HostIdentity): { text: string; dropped: ServerPlace[] } {
+export function dropServers(config: string, host: HostIdentity): { text: string; dropped: ServerLocation[] } {
   const { config: after, dropped } = dropHostServers(configOf(config), host);
   return { text: textOfOnlyFile(after), dropped: dropped.map(placeIn) };
 }
@@ -41,34 +41,34 @@ export function setDisabled(
   config: string,
   host: HostIdentity,
   disabled: boolean,
-): { text: string; changed: ServerPlace[] } {
+): { text: string; changed: ServerLocation[] } {
   const { config: after, changed } = disableHostServers(configOf(config), host, disabled);
   return { text: textOfOnlyFile(after), changed: changed.map(placeIn) };
 }
 
-/** Calls `restoreHostServers` on a single file, with the lines that `knownLinesOf` records from the previous text. */
+/** Calls `restoreHostServers` on a single file, with the lines that `recordServerLines` records from the previous text. */
 export function restoreServers(
   config: string,
   previous: string,
   host: HostIdentity,
-): { text: string; restored: ServerPlace[] } {
+): { text: string; restored: ServerLocation[] } {
   const { config: after, restored } = restoreHostServers(
     configOf(config),
-    knownLinesOf(configOf(previous), [host]),
+    recordServerLines(configOf(previous), [host]),
     host,
   );
   return { text: textOfOnlyFile(after), restored: restored.map(placeIn) };
 }
 
 /** Returns the text expected after a restore. A restored last line that had no line ending gets that of the line above. */
-export const endedAs = (left: string, previous: string): string =>
+export const expectedAfterRestore = (left: string, previous: string): string =>
   previous.endsWith("\n") ? previous : previous + (/\r?\n$/.exec(left)?.[0] ?? "");
 
 const textOfOnlyFile = ({ files: [file] }: HaproxyConfig): string => file?.text ?? "";
 
-const placeIn = ({ section, server, line }: FilePlace): ServerPlace => ({ section, server, line });
+const placeIn = ({ section, server, line }: ServerFileLocation): ServerLocation => ({ section, server, line });
 
-const entryIn = (entry: FileEntry): ServerEntry => ({
+const entryIn = (entry: ServerFileEntry): ServerEntry => ({
   ...placeIn(entry),
   address: entry.address,
   disabled: entry.disabled,

@@ -3,15 +3,15 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";
 import { test } from "node:test";
-import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { balancerProbe } from "../../../providers/cluster/haproxy/probe.ts";
 import { drainScript } from "../../../providers/cluster/haproxy/scripts.ts";
 import { waitUntil } from "../../remote/until.ts";
-import { PlayedHost, real } from "../../support/fake-host.ts";
+import { FakeShellHost, findTool } from "../../support/fake-host.ts";
 
 for (const client of ["python3", "socat"])
   test(`the stats socket is queried with ${client}`, async (t) => {
-    const host = new PlayedHost(["bash", client]);
+    const host = new FakeShellHost(["bash", client]);
     t.after(() => host.remove());
     for (const name of ["ss", "curl", "ps", "getent", "haproxy"]) host.fake(name, ":");
     const config = host.file("haproxy.cfg", `global\n    stats socket ${host.at("s")} level admin\n`);
@@ -28,7 +28,7 @@ for (const client of ["python3", "socat"])
     t.after(() => server.close());
     await once(server.listen(host.at("s")), "listening");
     const probe = balancerProbe({ config, service: "haproxy", api: "192.0.2.5:8443", address: "192.0.2.5", names: [] });
-    const { stats } = balancerFacts((await host.run(probe)).stdout, config);
+    const { stats } = parseBalancerFacts((await host.run(probe)).stdout, config);
     assert.deepEqual(stats, [{ backend: "api", server: "m0", status: "UP", sessions: 3, check: "L7OK" }]);
     assert.equal(received, "show stat\n");
   });
@@ -45,8 +45,8 @@ async function connectTo(port: number): Promise<Socket> {
 }
 
 test("a drain counts real connections with ss", async (t) => {
-  const host = new PlayedHost();
-  host.fake("ss", `${real("ss") ?? "ss"} "$@"; code=$?; echo >>"$HERE/counted"; exit $code`);
+  const host = new FakeShellHost();
+  host.fake("ss", `${findTool("ss") ?? "ss"} "$@"; code=$?; echo >>"$HERE/counted"; exit $code`);
   const servers = [createServer(), createServer()];
   const [port = 0, other = 0] = await Promise.all(servers.map(listen));
   const ours = await Promise.all([port, port, port].map(connectTo));

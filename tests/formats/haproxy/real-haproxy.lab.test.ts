@@ -8,7 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFi
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { type Form, forms, formText } from "./forms.ts";
+import { type HaproxyVariant, forms, formText } from "./forms.ts";
 import { dropServers, setDisabled } from "./one-file.ts";
 
 const haproxy =
@@ -24,11 +24,11 @@ const source = join(import.meta.dirname, "../../fixtures/haproxy/forms");
 const formsCopy = mkdtempSync(join(tmpdir(), "haproxy-forms-"));
 after(() => rmSync(formsCopy, { recursive: true }));
 before(() => {
-  if (skip === false) throwAwayCertificate();
+  if (skip === false) createTestCertificate();
 });
 
 /** Creates the certificate files that the fixtures refer to, because `haproxy -c` reads them. */
-function throwAwayCertificate(): void {
+function createTestCertificate(): void {
   const [key, certificate] = [join(formsCopy, "api.key"), join(formsCopy, "ca.crt")];
   const subject = [
     "-subj",
@@ -63,14 +63,14 @@ interface CheckAnswer {
 const answers = new Map<string, CheckAnswer>();
 
 /** Runs `haproxy -c` with `text` in place of the form's file. Results are cached, since several forms share a file. */
-function checkForm(form: Form, text: string): CheckAnswer {
+function checkForm(form: HaproxyVariant, text: string): CheckAnswer {
   const key = `${form.file}\n${text}`;
   const answer = answers.get(key) ?? runHaproxyCheck(form, text);
   answers.set(key, answer);
   return answer;
 }
 
-function runHaproxyCheck({ file, started = [file] }: Form, text: string): CheckAnswer {
+function runHaproxyCheck({ file, started = [file] }: HaproxyVariant, text: string): CheckAnswer {
   const copy = join(formsCopy, `copy-${answers.size}`);
   mkdirSync(copy);
   for (const each of started) cpSync(join(source, each), join(copy, each), { recursive: true });
@@ -82,42 +82,42 @@ function runHaproxyCheck({ file, started = [file] }: Form, text: string): CheckA
   return { status, output: stdout + stderr };
 }
 
-function assertTaken(form: Form, text: string): void {
+function assertAccepted(form: HaproxyVariant, text: string): void {
   const { status, output } = checkForm(form, text);
   assert.equal(status, 0, `${output}\n${text}`);
 }
 
-const refusesAsItIs = (form: Form): boolean => form.only15 === true && !isOld;
+const isRejectedUnedited = (form: HaproxyVariant): boolean => form.only15 === true && !isOld;
 
 /** Defines a test for a form. It is skipped if an old haproxy rejects the unedited file. */
-function testOf(form: Form, name: string, ask: (text: string) => void): void {
+function testVariant(form: HaproxyVariant, name: string, check: (text: string) => void): void {
   test(name, (t) => {
     const text = formText(form.file);
     if (isOld && checkForm(form, text).status !== 0)
       t.skip(`haproxy ${major}.${minor} does not take the file as it is`);
-    else ask(text);
+    else check(text);
   });
 }
 
 describe("a real haproxy accepts", { skip }, () => {
   for (const form of forms) {
     const { file, who, drop, disabling } = form;
-    testOf(form, `${file} as it is, and out of service ${who.name}`, (text) => {
-      if (refusesAsItIs(form)) assert.match(checkForm(form, text).output, /Missing LF on last line/);
-      else assertTaken(form, text);
-      if (!disabling && !refusesAsItIs(form)) assertTaken(form, setDisabled(text, who, true).text);
+    testVariant(form, `${file} as it is, and out of service ${who.name}`, (text) => {
+      if (isRejectedUnedited(form)) assert.match(checkForm(form, text).output, /Missing LF on last line/);
+      else assertAccepted(form, text);
+      if (!disabling && !isRejectedUnedited(form)) assertAccepted(form, setDisabled(text, who, true).text);
     });
     if ("words" in drop) continue;
-    testOf(form, `${file} without ${who.name}`, (text) => {
+    testVariant(form, `${file} without ${who.name}`, (text) => {
       const dropped = dropServers(text, who).text;
       // If the removed line is the last one, which lacks its newline, the file becomes valid again.
-      if (refusesAsItIs(form) && !dropped.endsWith("\n")) assert.notEqual(checkForm(form, dropped).status, 0);
-      else assertTaken(form, dropped);
+      if (isRejectedUnedited(form) && !dropped.endsWith("\n")) assert.notEqual(checkForm(form, dropped).status, 0);
+      else assertAccepted(form, dropped);
     });
   }
 
   for (const form of forms.filter(({ without }) => without)) {
-    testOf(form, `${form.file} no more, had the refused line been taken out`, (text) => {
+    testVariant(form, `${form.file} no more, had the refused line been taken out`, (text) => {
       const lines = text.split(/(?<=\n)/);
       const left = lines.filter((_, at) => !form.without?.includes(at + 1)).join("");
       const { status, output } = checkForm(form, left);

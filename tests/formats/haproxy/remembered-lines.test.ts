@@ -7,8 +7,8 @@ import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/formats/haproxy/lines.ts";
 import {
-  type KnownLines,
-  knownLinesOf,
+  type RecordedLines,
+  recordServerLines,
   restoreHostServers,
 } from "../../../providers/formats/haproxy/remembered-lines.ts";
 
@@ -34,7 +34,7 @@ const withoutLine = ({ text, ...file }: ConfigFile, part: string): ConfigFile =>
 describe("recording a host's sections", () => {
   it("stores server lines as text, and the three lines on each side as hashes", () => {
     const filler = ["  a", "  b", "  c", "", "", ""];
-    const knownLines = knownLinesOf(configOf(backend(...filler, m(1), ...filler)), [rememberedHost]);
+    const knownLines = recordServerLines(configOf(backend(...filler, m(1), ...filler)), [rememberedHost]);
     assert.deepEqual(knownLines, {
       [`${path} backend api`]: [blank, blank, blank, m(1), "~8c48", "~7d28", "~1138"].join("\n"),
     });
@@ -49,21 +49,24 @@ describe("recording a host's sections", () => {
         text: `backend api\n${m(2)}\nlisten l\n${m(1)}`,
       },
     );
-    const keys = (...hosts: HostIdentity[]): string[] => Object.keys(knownLinesOf(config, hosts));
+    const keys = (...hosts: HostIdentity[]): string[] => Object.keys(recordServerLines(config, hosts));
     assert.deepEqual(keys(rememberedHost), [
       `${path} backend api`,
       `${path} backend api #2`,
       "/etc/haproxy/conf.d/x y.cfg listen l",
     ]);
     assert.deepEqual(keys(other), [`${path} backend b`, "/etc/haproxy/conf.d/x y.cfg backend api"]);
-    assert.deepEqual(knownLinesOf(config, [rememberedHost, other]), knownLinesOf(config, [other, rememberedHost]));
+    assert.deepEqual(
+      recordServerLines(config, [rememberedHost, other]),
+      recordServerLines(config, [other, rememberedHost]),
+    );
     assert.deepEqual(keys(), []);
   });
 
   it("stores no secrets", () => {
     const secret = m(2, " check password geheim");
     const kept = JSON.stringify(
-      knownLinesOf(configOf(backend("  stats auth admin:geheim", m(1), secret)), [rememberedHost]),
+      recordServerLines(configOf(backend("  stats auth admin:geheim", m(1), secret)), [rememberedHost]),
     );
     assert.doesNotMatch(kept, /geheim|stats|m2/);
     assert.equal(
@@ -75,7 +78,7 @@ describe("recording a host's sections", () => {
 
 describe("restoring server lines", () => {
   const previous = backend("  mode tcp", m(0), "# first", m(1), m(2), m(3));
-  const knownLines = knownLinesOf(configOf(previous), [rememberedHost]);
+  const knownLines = recordServerLines(configOf(previous), [rememberedHost]);
   const cases: { why: string; now: ConfigFile; after: ConfigFile }[] = [
     { why: "nothing is lost", now: previous, after: previous },
     { why: "it is there, disabled", now: backend(m(1, " disabled"), m(2)), after: backend(m(1, " disabled"), m(2)) },
@@ -124,7 +127,7 @@ describe("restoring server lines", () => {
       backend(m(0), m(1), m(2), m(1).replace("m1", "n1")),
       { path: "/b", text: `listen l\n${m(1)}\n` },
     ];
-    const both = knownLinesOf(configOf(first, second), [rememberedHost]);
+    const both = recordServerLines(configOf(first, second), [rememberedHost]);
     const { config, restored } = restoreHostServers(
       configOf(withoutLine(first, "55.12"), withoutLine(second, "55.12")),
       both,
@@ -148,7 +151,7 @@ describe("restoring server lines", () => {
       m(0),
       m(1),
     );
-    const remembered = knownLinesOf(configOf(twice), [rememberedHost]);
+    const remembered = recordServerLines(configOf(twice), [rememberedHost]);
     assert.deepEqual(
       restoreHostServers(configOf(withoutLine(twice, "n1")), remembered, rememberedHost).config,
       configOf(twice),
@@ -162,7 +165,7 @@ describe("restoring server lines", () => {
   it("restores only the requested host, and no line that is stored as a hash", () => {
     const secret = m(1, " check token geheim");
     const file = backend(m(0), secret, m(2));
-    const remembered = knownLinesOf(configOf(file), [rememberedHost, { name: "o", addresses: ["192.168.55.13"] }]);
+    const remembered = recordServerLines(configOf(file), [rememberedHost, { name: "o", addresses: ["192.168.55.13"] }]);
     const lost = withoutLine(withoutLine(file, "m1"), "m2");
     assert.deepEqual(restoreHostServers(configOf(lost), remembered, rememberedHost), {
       config: configOf(lost),
@@ -179,7 +182,7 @@ describe("restoring server lines", () => {
     assert.deepEqual(
       restoreHostServers(
         configOf(withoutLine(dos, "m1")),
-        knownLinesOf(configOf(dos), [rememberedHost]),
+        recordServerLines(configOf(dos), [rememberedHost]),
         rememberedHost,
       ).config,
       configOf(dos),
@@ -198,7 +201,7 @@ describe("restoring server lines", () => {
       assert.deepEqual(
         restoreHostServers(
           configOf(withoutLine(file, "m1")),
-          knownLinesOf(configOf(file), [rememberedHost]),
+          recordServerLines(configOf(file), [rememberedHost]),
           rememberedHost,
         ).config,
         configOf(file),
@@ -233,7 +236,7 @@ describe("restoring server lines", () => {
     const numbered = (octets: readonly number[], options: (n: number) => string = () => ""): HaproxyConfig =>
       configOf(backend(...octets.map((octet, n) => `  server m${n} 192.168.55.${octet}:8443${options(n)}`)));
     const restore = (before: HaproxyConfig, now: HaproxyConfig) =>
-      restoreHostServers(now, knownLinesOf(before, [rememberedHost]), rememberedHost);
+      restoreHostServers(now, recordServerLines(before, [rememberedHost]), rememberedHost);
 
     it("finds the neighbors by their addresses, and restores the line only once", () => {
       const before = numbered([10, 11, 12, 13, 14]);
@@ -288,7 +291,7 @@ describe("restoring server lines", () => {
   });
 
   it("refuses a recorded line that haproxy would not read as a single line", () => {
-    const odd: KnownLines = { [`${path} backend api`]: `${m(0)}\n${m(1)} \\` };
+    const odd: RecordedLines = { [`${path} backend api`]: `${m(0)}\n${m(1)} \\` };
     assert.throws(
       () => restoreHostServers(configOf(backend(m(0))), odd, rememberedHost),
       refusal(/^what is remembered of \S+haproxy\.cfg, line 2 .*backslash/),
@@ -308,7 +311,10 @@ describe("restoring server lines", () => {
       const config = configOf({ path, text });
       const { config: lost, dropped } = dropHostServers(config, host);
       assert.notDeepEqual(lost, config);
-      assert.deepEqual(restoreHostServers(lost, knownLinesOf(config, [host]), host), { config, restored: dropped });
+      assert.deepEqual(restoreHostServers(lost, recordServerLines(config, [host]), host), {
+        config,
+        restored: dropped,
+      });
     }
   });
 });
@@ -350,8 +356,8 @@ describe("property tests", () => {
           );
         const [config, lost, host] = [configWithout(-1), configWithout(who), hosts[who] ?? rememberedHost];
         for (const remembered of [[host], hosts]) {
-          const knownLines = knownLinesOf(config, remembered);
-          assert.deepEqual(knownLinesOf(config, remembered), knownLines);
+          const knownLines = recordServerLines(config, remembered);
+          assert.deepEqual(recordServerLines(config, remembered), knownLines);
           assert.deepEqual(restoreHostServers(lost, knownLines, host).config, config);
         }
       }),

@@ -4,8 +4,8 @@ import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { disableHostServers, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/formats/haproxy/lines.ts";
-import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
-import { effort } from "../../support/effort.ts";
+import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { cpuMilliseconds } from "../../support/effort.ts";
 
 const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
 const everywhere: HostIdentity = { name: "m1", addresses: [] };
@@ -25,7 +25,7 @@ const lines = Array.from({ length: 2_000 }, (_, n) => [
 ]).flat();
 const longFiles: ConfigFile[] = [{ path: "/etc/haproxy/haproxy.cfg", text: lines.map((line) => `${line}\n`).join("") }];
 /** Returns an unparsed configuration, so that every measurement includes the parsing. */
-const unread = (some: readonly ConfigFile[]): HaproxyConfig => new HaproxyConfig(some);
+const unparsed = (some: readonly ConfigFile[]): HaproxyConfig => new HaproxyConfig(some);
 const firstText = (them: readonly ConfigFile[]): string => them[0]?.text ?? "";
 const mark = (line: string): string =>
   line.includes(" 192.168.55.12:") ? `${line} disabled #openshift-masters` : line;
@@ -34,50 +34,50 @@ const joinedLines = (some: readonly string[]): string => some.map((line) => `${l
 
 /** The time limits are several times the usual duration, since machines differ. Worse than linear time exceeds them. */
 describe("20,000 lines", () => {
-  const knownLines = knownLinesOf(unread(longFiles), [leaving, ...hosts]);
+  const knownLines = recordServerLines(unparsed(longFiles), [leaving, ...hosts]);
   const lost = [
     { ...longFiles[0], path: "/etc/haproxy/haproxy.cfg", text: joinedLines(linesWithout("192.168.55.12")) },
   ];
 
   it("are edited at the right places", () => {
     assert.ok(lines.length > 20_000);
-    assert.equal(firstText(dropHostServers(unread(longFiles), leaving).config.files), firstText(lost));
+    assert.equal(firstText(dropHostServers(unparsed(longFiles), leaving).config.files), firstText(lost));
     assert.equal(
-      firstText(disableHostServers(unread(longFiles), leaving, true).config.files),
+      firstText(disableHostServers(unparsed(longFiles), leaving, true).config.files),
       joinedLines(lines.map(mark)),
     );
-    assert.equal(firstText(restoreHostServers(unread(lost), knownLines, leaving).config.files), firstText(longFiles));
+    assert.equal(firstText(restoreHostServers(unparsed(lost), knownLines, leaving).config.files), firstText(longFiles));
     assert.deepEqual(
       Object.keys(knownLines).map((key) => key.split(" ").at(-1)),
       ["b1", "b2", "b3", "b10", "b900", "b1999"],
     );
   });
 
-  const works: [string, () => unknown][] = [
-    ["dropFrom", () => dropHostServers(unread(longFiles), leaving)],
-    ["disableIn", () => disableHostServers(unread(longFiles), leaving, true)],
-    ["knownLinesOf", () => knownLinesOf(unread(longFiles), [leaving, ...hosts])],
-    ["restoreIn", () => restoreHostServers(unread(lost), knownLines, leaving)],
+  const benchmarks: [string, () => unknown][] = [
+    ["dropFrom", () => dropHostServers(unparsed(longFiles), leaving)],
+    ["disableIn", () => disableHostServers(unparsed(longFiles), leaving, true)],
+    ["recordServerLines", () => recordServerLines(unparsed(longFiles), [leaving, ...hosts])],
+    ["restoreIn", () => restoreHostServers(unparsed(lost), knownLines, leaving)],
   ];
-  for (const [name, work] of works) {
+  for (const [name, work] of benchmarks) {
     it(`${name} takes less than 200 ms`, (test) => {
-      const taken = effort(200, work);
-      test.diagnostic(`${taken.toFixed(1)} ms`);
-      assert.ok(taken < 200, `${taken} ms`);
+      const duration = cpuMilliseconds(200, work);
+      test.diagnostic(`${duration.toFixed(1)} ms`);
+      assert.ok(duration < 200, `${duration} ms`);
     });
   }
 
   it("are edited in less than 2 s when every section contains the host", (test) => {
-    const all = knownLinesOf(unread(longFiles), [everywhere]);
-    const after = dropHostServers(unread(longFiles), everywhere).config.files;
+    const all = recordServerLines(unparsed(longFiles), [everywhere]);
+    const after = dropHostServers(unparsed(longFiles), everywhere).config.files;
     assert.equal(firstText(after), joinedLines(linesWithout("server m1")));
-    assert.equal(firstText(restoreHostServers(unread(after), all, everywhere).config.files), firstText(longFiles));
-    const taken = [
-      effort(2000, () => dropHostServers(unread(longFiles), everywhere)),
-      effort(2000, () => knownLinesOf(unread(longFiles), [everywhere])),
-      effort(2000, () => restoreHostServers(unread(after), all, everywhere)),
+    assert.equal(firstText(restoreHostServers(unparsed(after), all, everywhere).config.files), firstText(longFiles));
+    const duration = [
+      cpuMilliseconds(2000, () => dropHostServers(unparsed(longFiles), everywhere)),
+      cpuMilliseconds(2000, () => recordServerLines(unparsed(longFiles), [everywhere])),
+      cpuMilliseconds(2000, () => restoreHostServers(unparsed(after), all, everywhere)),
     ];
-    test.diagnostic(taken.map((each) => `${each.toFixed(1)} ms`).join(", "));
-    assert.ok(Math.max(...taken) < 2000, `${taken.join(" ms, ")} ms`);
+    test.diagnostic(duration.map((each) => `${each.toFixed(1)} ms`).join(", "));
+    assert.ok(Math.max(...duration) < 2000, `${duration.join(" ms, ")} ms`);
   });
 });

@@ -1,11 +1,11 @@
 /**
- * Tests `statsOf` on the output of real haproxy versions, in every state that a removal goes through. See
+ * Tests `parseServerStats` on the output of real haproxy versions, in every state that a removal goes through. See
  * fixtures/haproxy/README.md for the origin of the files.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { statsOf } from "../../../providers/formats/haproxy/stats.ts";
+import { parseServerStats } from "../../../providers/formats/haproxy/stats.ts";
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/haproxy/${name}`, import.meta.url), "utf8");
@@ -41,13 +41,15 @@ const expected: Record<string, string> = {
 describe("parsing recorded output of show stat", () => {
   for (const [file, servers] of Object.entries(expected))
     it(file, () => {
-      const rows = statsOf(fixture(file)).map(({ server, status, sessions }) => `${server}: ${status}, ${sessions}`);
+      const rows = parseServerStats(fixture(file)).map(
+        ({ server, status, sessions }) => `${server}: ${status}, ${sessions}`,
+      );
       assert.equal(rows.join("; "), servers);
     });
 
   it("refuses other responses of the stats socket", () => {
     for (const file of ["unknown-command-1.5.txt", "set-server-2.6-unknown.txt", "disable-server-user-level.txt"])
-      assert.throws(() => statsOf(fixture(file)), { name: "Refusal", message: /no header/ });
+      assert.throws(() => parseServerStats(fixture(file)), { name: "Refusal", message: /no header/ });
   });
 
   it("the columns that are used have the same position in every recorded version", () => {

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
-import { inventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import { detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 
 const folder = new URL("../../fixtures/inventory/", import.meta.url);
 const fixtureText = (name: string): string => readFileSync(new URL(name, folder), "utf8");
 const leaving = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
-const called = (name: string) => ({ name, addresses: [] });
+const hostNamed = (name: string) => ({ name, addresses: [] });
 
 interface ExpectedLines {
   readonly host?: { readonly name: string; readonly addresses: readonly string[] };
@@ -31,23 +31,23 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
       },
     },
     {
-      host: called("node-01.example.com"),
+      host: hostNamed("node-01.example.com"),
       lines: {
         45: ["node-[02:12].example.com openshift_node_group_name='node-config-compute' openshift_hostname_check=false"],
       },
     },
     {
-      host: called("infra-b.example.com"),
+      host: hostNamed("infra-b.example.com"),
       lines: { 44: ["infra-a.example.com openshift_node_group_name='node-config-infra'"] },
     },
   ],
   "glusterfs.ini": [linesGone(15, 20, 25, 33, 38)],
   "etcd-apart.ini": [
     linesGone(14, 21),
-    { host: called("node-2.example.com"), lines: { 33: ["node-0.example.com", "node-4.example.com"] } },
+    { host: hostNamed("node-2.example.com"), lines: { 33: ["node-0.example.com", "node-4.example.com"] } },
   ],
   "single-master.ini": [linesGone(2, 21, 24)],
-  "vendor.ini": [linesGone(8, 13, 19), { ...linesGone(9, 14, 20), host: called("master-2.example.com") }],
+  "vendor.ini": [linesGone(8, 13, 19), { ...linesGone(9, 14, 20), host: hostNamed("master-2.example.com") }],
   "crlf-tabs.ini": [linesGone(5, 11, 14, 22)],
   "names.ini": [
     {
@@ -58,13 +58,13 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
     },
   ],
   "ranges-nasty.ini": [
-    { host: called("m2"), lines: { 2: ["m1 k=1", "m3 k=1"], 16: ["m0", "m[4:10:2]"] } },
+    { host: hostNamed("m2"), lines: { 2: ["m1 k=1", "m3 k=1"], 16: ["m0", "m[4:10:2]"] } },
     {
-      host: called("m-c.example.com"),
+      host: hostNamed("m-c.example.com"),
       lines: { 5: ["m-[a:b].example.com", "m-[d:e].example.com"], 6: ["m-a.example.com", "m-e.example.com"] },
     },
     {
-      host: called("m002.example.com"),
+      host: hostNamed("m002.example.com"),
       lines: {
         9: [
           "\"m001.example.com:2222\" a='b c' # quoted, with a port",
@@ -72,18 +72,18 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
         ],
       },
     },
-    { host: called("m09"), lines: { 10: ["m08", "m[10:12]"] } },
+    { host: hostNamed("m09"), lines: { 10: ["m08", "m[10:12]"] } },
     {
-      host: called("m2-b.example.com"),
+      host: hostNamed("m2-b.example.com"),
       lines: { 13: ['m1-[a:c].example.com x="y # z"', 'm2-a.example.com x="y # z"', 'm2-c.example.com x="y # z"'] },
     },
-    { host: called("m5"), lines: { 17: ["m[1:3:2]:22", "m[7:9:2]:22"] } },
-    { host: called("m1"), lines: { 2: ["m[2:3] k=1"], 17: ["m[3:9:2]:22"], 20: [] } },
+    { host: hostNamed("m5"), lines: { 17: ["m[1:3:2]:22", "m[7:9:2]:22"] } },
+    { host: hostNamed("m1"), lines: { 2: ["m[2:3] k=1"], 17: ["m[3:9:2]:22"], 20: [] } },
   ],
   "anchors.yml": [
     // The first master defines the anchor that the others use.
     {
-      host: called("master-0.example.com"),
+      host: hostNamed("master-0.example.com"),
       lines: {
         ...linesGone(16, 17, 18).lines,
         21: [
@@ -101,7 +101,7 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
       },
     },
     {
-      host: called("node-1.example.com"),
+      host: hostNamed("node-1.example.com"),
       lines: {
         30: [
           "            node-0.example.com: # compute",
@@ -127,7 +127,7 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
   "ose.ini": [linesGone(18, 24, 32)],
   "ose-crlf.ini": [linesGone(18, 24, 32)],
   "ose.yaml": [linesGone(12, 17, 25, 26, 27, 28, 29, 30, 31, 40)],
-  "ranges.ini": [{ host: called("late.test.example.com"), lines: { 16: [] } }],
+  "ranges.ini": [{ host: hostNamed("late.test.example.com"), lines: { 16: [] } }],
 };
 
 describe("the fixture inventories", () => {
@@ -140,9 +140,9 @@ describe("the fixture inventories", () => {
           .split(/(?<=\n)/)
           .flatMap((line, at) => lines[at + 1]?.map((each) => each + (line.endsWith("\n") ? eol : "")) ?? [line])
           .join("");
-        const { text: after } = editInventory(before, inventoryForm({ path: name, text: before }), [host]);
+        const { text: after } = editInventory(before, detectInventoryFormat({ path: name, text: before }), [host]);
         assert.equal(after, expected);
-        assert.equal(editInventory(after, inventoryForm({ path: name, text: before }), [host]).text, after);
+        assert.equal(editInventory(after, detectInventoryFormat({ path: name, text: before }), [host]).text, after);
       });
 
   it("are all covered by these cases", () => assert.deepEqual(readdirSync(folder).sort(), Object.keys(corpus).sort()));

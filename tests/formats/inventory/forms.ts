@@ -1,6 +1,6 @@
 /** Random inventories for fast-check, which combine every form of host line, section and YAML mapping. */
 import fc from "fast-check";
-import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 
 const groups = ["masters", "etcd", "nodes", "new_nodes", "glusterfs", "OSEv3", "ungrouped", "all"] as const;
 /** `ungrouped` gets no children, because Ansible itself handles that case inconsistently. */
@@ -217,4 +217,4 @@ export const yamlInventory: fc.Arbitrary<string> = fc
     return lines.join(eol) + (final ? eol : "");
   });
 
-export const extension: Readonly<Record<InventoryForm, string>> = { ini: "hosts.ini", yaml: "hosts.yml" };
+export const extension: Readonly<Record<InventoryFormat, string>> = { ini: "hosts.ini", yaml: "hosts.yml" };

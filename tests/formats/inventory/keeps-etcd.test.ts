@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
-import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 
 const host = { name: "b", addresses: ["192.0.2.2"], keeps: ["etcd"] } as const;
-const edited = (text: string, form: InventoryForm = "ini"): string => editInventory(text, form, [host]).text;
-const isRefused = (text: string, message: RegExp, form?: InventoryForm): void =>
+const edited = (text: string, form: InventoryFormat = "ini"): string => editInventory(text, form, [host]).text;
+const isRefused = (text: string, message: RegExp, form?: InventoryFormat): void =>
   assert.throws(() => edited(text, form), { code: "group-shared", message });
 
 it("keeps the host's line in [etcd] or a child group, removes its other lines and node variables, and is idempotent", () => {

@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
-import { inventoryDiffOf } from "../../../providers/formats/inventory/masked-diff.ts";
-import { inventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import { formatInventoryDiff } from "../../../providers/formats/inventory/masked-diff.ts";
+import { detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { fileFactsOf } from "../../support/world.ts";
 
 const canary = "CANARYcanary1";
 const edit = (path: string, text: string, name = "m1") => ({
   before: fileFactsOf(path, text),
-  after: editInventory(text, inventoryForm({ path, text }), [{ name, addresses: [] }]).text,
+  after: editInventory(text, detectInventoryFormat({ path, text }), [{ name, addresses: [] }]).text,
 });
 const shown = (path: string, text: string, name?: string): string[] =>
-  inventoryDiffOf(edit(path, text, name))
+  formatInventoryDiff(edit(path, text, name))
     .split("\n")
     .slice(2);
 

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
-import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { samples } from "../../support/samples.ts";
 import { dropFromInventory, restoreToInventory } from "./one-file.ts";
 import { firstHostIn, groupsIn } from "./read.ts";
@@ -23,7 +23,7 @@ function withLines(text: string, replaced: Record<number, string[]>): string {
     .join("");
 }
 
-const groupsOfText = (text: string, form: InventoryForm = "ini"): Record<string, string[]> => groupsIn(text, form);
+const groupsOfText = (text: string, form: InventoryFormat = "ini"): Record<string, string[]> => groupsIn(text, form);
 
 /** Returns the groups as they are expected after these hosts are removed. */
 function groupsWithout(groups: Record<string, string[]>, ...names: string[]): Record<string, string[]> {

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
-import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 
 const host = { name: "b", addresses: ["192.0.2.2"], onlyEtcd: true } as const;
-const edited = (text: string, form: InventoryForm = "ini"): string => editInventory(text, form, [host]).text;
+const edited = (text: string, form: InventoryFormat = "ini"): string => editInventory(text, form, [host]).text;
 
 it("keeps the host's lines in other groups", () => {
   assert.equal(

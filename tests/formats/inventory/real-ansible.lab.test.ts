@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import fc from "fast-check";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
-import { type InventoryForm, inventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import { type InventoryFormat, detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "../../../providers/formats/inventory/model/resolve.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import {
@@ -22,9 +22,9 @@ import {
 import { extension, iniInventory, yamlInventory } from "./forms.ts";
 import { mergedVariables } from "./read.ts";
 
-type FormText = readonly [form: InventoryForm, text: string];
+type FormText = readonly [form: InventoryFormat, text: string];
 
-interface Ours {
+interface OurResult {
   /** The files in the order in which Ansible reads them. */
   readonly files: readonly FormText[];
   /** Undefined if our parser refuses the inventory. */
@@ -32,7 +32,7 @@ interface Ours {
   readonly why?: string;
 }
 
-function read(...files: readonly FormText[]): Ours {
+function read(...files: readonly FormText[]): OurResult {
   try {
     // A single file is parsed in the same way as the planner parses it.
     const inventories = files.map(([form, text]) => readInventory(text, form));
@@ -50,20 +50,20 @@ function read(...files: readonly FormText[]): Ours {
   }
 }
 
-const valuesIn = (resolved: ResolvedInventory | undefined): (readonly [InventoryForm, string])[] => {
-  const found = new Map<string, readonly [InventoryForm, string]>();
+const valuesIn = (resolved: ResolvedInventory | undefined): (readonly [InventoryFormat, string])[] => {
+  const found = new Map<string, readonly [InventoryFormat, string]>();
   for (const host of resolved?.hosts.values() ?? [])
     for (const { form, text } of mergedVariables(host).values()) found.set(`${form} ${text}`, [form, text]);
   return [...found.values()];
 };
 
-const caseOf = ({ files, resolved }: Ours): AnsibleCase => ({
+const caseOf = ({ files, resolved }: OurResult): AnsibleCase => ({
   files: files.map(([form, text], n) => [`${n}-${extension[form]}`, text]),
   values: valuesIn(resolved),
 });
 
 /** Converts our result to the form of an `AnsibleReading`. */
-function spelt(resolved: ResolvedInventory, seen: Exclude<AnsibleReading, { error: string }>) {
+function toAnsibleReading(resolved: ResolvedInventory, seen: Exclude<AnsibleReading, { error: string }>) {
   const values = new Map(valuesIn(resolved).map(([form, text], at) => [`${form} ${text}`, seen.values[at] ?? ""]));
   const hosts = [...resolved.hosts].map(([name, host]) => {
     const variables = [...mergedVariables(host)].map(([key, { form, text }]) => [key, values.get(`${form} ${text}`)]);
@@ -81,7 +81,7 @@ function isOrdered(resolved: ResolvedInventory, group: string): boolean {
   return children.every((child) => (resolved.groups.get(child)?.children ?? []).length === 0);
 }
 
-function agrees(ours: Ours, seen: AnsibleReading): void {
+function assertAgrees(ours: OurResult, seen: AnsibleReading): void {
   const shown = ours.files.map(([, text]) => `${JSON.stringify(text)}\n${text}`).join("\n");
   if ("error" in seen) {
     assert.equal(ours.resolved, undefined, `Ansible refuses, we do not: ${seen.error}\n${shown}`);
@@ -91,7 +91,7 @@ function agrees(ours: Ours, seen: AnsibleReading): void {
   if (/is in no group and a group has its name/.test(ours.why ?? "")) return;
   assert.ok(ours.resolved, `we refuse, Ansible does not: ${ours.why ?? ""}\n${shown}`);
   const { resolved } = ours;
-  const mine = spelt(resolved, seen);
+  const mine = toAnsibleReading(resolved, seen);
   assert.deepEqual(mine.hosts, seen.hosts, shown);
   const orders = (groups: Readonly<Record<string, readonly string[]>>) =>
     Object.fromEntries(
@@ -103,7 +103,11 @@ function agrees(ours: Ours, seen: AnsibleReading): void {
 const who = (name: string, ...addresses: string[]) => ({ name, addresses });
 
 /** Compares each inventory with Ansible's result: unedited, with each host removed, and with each host moved first. */
-function askAll(texts: readonly string[], form: InventoryForm, hosts: readonly ReturnType<typeof who>[]): string {
+function compareWithAnsible(
+  texts: readonly string[],
+  form: InventoryFormat,
+  hosts: readonly ReturnType<typeof who>[],
+): string {
   const before = texts.map((text) => read([form, text]));
   const readable = texts.filter((_, at) => before[at]?.resolved);
   const edited = readable.flatMap((text) =>
@@ -116,7 +120,7 @@ function askAll(texts: readonly string[], form: InventoryForm, hosts: readonly R
   );
   const all = [...before, ...edited.map((text) => read([form, text]))];
   const seen = readWithAnsible(all.map(caseOf));
-  for (const [at, ours] of all.entries()) agrees(ours, seen[at] ?? { error: "no answer" });
+  for (const [at, ours] of all.entries()) assertAgrees(ours, seen[at] ?? { error: "no answer" });
   assert.ok(readable.length > texts.length / 2, `only ${readable.length} of ${texts.length} can be read`);
   assert.ok(edited.length > readable.length / 2, `only ${edited.length} edits of ${readable.length} inventories`);
   return `${texts.length} inventories, ${readable.length} of them readable, ${edited.length} edits`;
@@ -137,10 +141,10 @@ const leaving = [who("m1", "10.0.0.2"), who("m2"), who("mb.example.com", "10.0.0
 const runs = { numRuns: Number(process.env["RUNS"] ?? 100), seed: Number(process.env["SEED"] ?? 20261130) };
 
 test("agrees with Ansible on generated INI inventories", { skip: withoutAnsible }, (t) =>
-  t.diagnostic(askAll(fc.sample(iniInventory, runs), "ini", leaving)),
+  t.diagnostic(compareWithAnsible(fc.sample(iniInventory, runs), "ini", leaving)),
 );
 test("agrees with Ansible on generated YAML inventories", { skip: withoutAnsible }, (t) =>
-  t.diagnostic(askAll(fc.sample(yamlInventory, runs), "yaml", leaving)),
+  t.diagnostic(compareWithAnsible(fc.sample(yamlInventory, runs), "yaml", leaving)),
 );
 
 test("agrees with Ansible on inventories with several files", { skip: withoutAnsible }, (t) => {
@@ -162,7 +166,7 @@ test("agrees with Ansible on inventories with several files", { skip: withoutAns
     return [read(...parts), read(...parts.toReversed())];
   });
   const seen = readWithAnsible(all.map(caseOf));
-  for (const [at, ours] of all.entries()) agrees(ours, seen[at] ?? { error: "no answer" });
+  for (const [at, ours] of all.entries()) assertAgrees(ours, seen[at] ?? { error: "no answer" });
   t.diagnostic(`${all.length} times several files`);
 });
 
@@ -233,7 +237,7 @@ const fixtures = new URL("../../fixtures/inventory/", import.meta.url);
 test("agrees with Ansible on the fixture inventories", { skip: withoutAnsible }, (t) => {
   for (const form of ["ini", "yaml"] as const) {
     const files = readdirSync(fixtures).filter(
-      (name) => inventoryForm({ path: name, text: readFileSync(new URL(name, fixtures), "utf8") }) === form,
+      (name) => detectInventoryFormat({ path: name, text: readFileSync(new URL(name, fixtures), "utf8") }) === form,
     );
     const texts = files.map((name) => readFileSync(new URL(name, fixtures), "utf8"));
     const hosts = [
@@ -244,7 +248,7 @@ test("agrees with Ansible on the fixture inventories", { skip: withoutAnsible },
       "m1",
     ];
     t.diagnostic(
-      askAll(
+      compareWithAnsible(
         texts,
         form,
         hosts.map((name) => (name === "master-1.example.com" ? who(name, "192.168.55.12") : who(name))),

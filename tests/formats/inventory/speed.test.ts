@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
-import { effort } from "../../support/effort.ts";
+import { cpuMilliseconds } from "../../support/effort.ts";
 import { largeInventory } from "./large.ts";
 import { dropFromInventory } from "./one-file.ts";
 
@@ -23,17 +23,17 @@ describe("an inventory of 5,000 hosts", () => {
 
   // The limit is several times the usual duration, since machines differ. Worse than linear time exceeds it by far.
   it("is edited quickly", () => {
-    const took = effort(400, () => dropFromInventory(text, leaving, "ini"));
+    const took = cpuMilliseconds(400, () => dropFromInventory(text, leaving, "ini"));
     assert.ok(took < 400, `${took.toFixed(0)} ms`);
   });
 
   it("is edited and verified in less than 800 ms, and a repeated edit is cached", () => {
     let runs = 0;
-    const took = effort(800, () => editInventory(`${text}# ${(runs += 1)}\n`, "ini", [leaving]));
+    const took = cpuMilliseconds(800, () => editInventory(`${text}# ${(runs += 1)}\n`, "ini", [leaving]));
     assert.ok(took < 800, `${took.toFixed(0)} ms`);
     const texts = new InventoryTexts([{ path: "hosts", text }]);
     texts.edited([leaving], []);
-    const again = effort(5, () => texts.edited([leaving], []));
+    const again = cpuMilliseconds(5, () => texts.edited([leaving], []));
     assert.ok(again < 5, `${again.toFixed(1)} ms`);
   });
 });

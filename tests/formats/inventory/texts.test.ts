@@ -2,19 +2,19 @@
 import assert from "node:assert/strict";
 import { Session } from "node:inspector";
 import { describe, it } from "node:test";
-import { inventoryFacts, withGitFacts } from "../../../providers/cluster/inventory/facts.ts";
+import { parseInventoryFacts, withGitFacts } from "../../../providers/cluster/inventory/facts.ts";
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { inventoryGroups } from "../../../providers/formats/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
-import { fileFactsOf, inventoryText, probed, removalPlanOf } from "../../support/world.ts";
+import { fileFactsOf, inventoryText, probeOutput, removalPlanOf } from "../../support/world.ts";
 
 const parsers = ["readIni", "readYamlPairs"];
 
 /** Counts the calls of the parsers during `work`, using Node's profiler. */
-function parsedDuring(work: () => unknown): number {
+function countParses(work: () => unknown): number {
   const profiler = new Session();
   profiler.connect();
   profiler.post("Profiler.enable");
@@ -45,7 +45,7 @@ describe("the texts of an inventory", () => {
   for (const [what, files] of Object.entries(inventories))
     it(`of ${what} are parsed once before and once after the edit by all checks together, and not again for the plan`, () => {
       const inventory = { texts: new InventoryTexts(files.map(([path, text]) => fileFactsOf(path, text))) };
-      const checked = parsedDuring(() => {
+      const checked = countParses(() => {
         assert.deepEqual(judge({ ...world, inventory }, change, stayingAs(change, "master")).refusals, []);
       });
       assert.equal(checked, 2 * files.length);
@@ -53,26 +53,26 @@ describe("the texts of an inventory", () => {
         inventory,
         files.map(() => ({ top: "/srv", state: "clean" })),
       );
-      const planned = parsedDuring(() => {
+      const planned = countParses(() => {
         assert.equal(ansibleInventory.plan({ ...world, inventory: inGit }, change).length, files.length);
       });
       assert.equal(planned, 0);
     });
 
   it("are not parsed again when newly collected facts have the same texts", () => {
-    const look = (text: string, like?: InventoryTexts): InventoryTexts => {
-      const stdout = probed({ "path:1": "/srv/hosts", "file:1": text, count: "1" });
-      const facts = inventoryFacts(stdout, "/srv/hosts", like);
+    const collect = (text: string, like?: InventoryTexts): InventoryTexts => {
+      const stdout = probeOutput({ "path:1": "/srv/hosts", "file:1": text, count: "1" });
+      const facts = parseInventoryFacts(stdout, "/srv/hosts", like);
       assert.ok(isReachable(facts));
       return facts.texts;
     };
-    const first = look(inventoryText(4));
+    const first = collect(inventoryText(4));
     assert.equal(
-      parsedDuring(() => [first.read(), look(inventoryText(4), first).read()]),
+      countParses(() => [first.read(), collect(inventoryText(4), first).read()]),
       1,
     );
     assert.equal(
-      parsedDuring(() => look(inventoryText(3), first).read()),
+      countParses(() => collect(inventoryText(3), first).read()),
       1,
     );
   });

@@ -4,14 +4,14 @@ import fc from "fast-check";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
-import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import {
-  authorityFactsAt,
+  caFactsAt,
   inventoryOfFile,
   master,
   removalPlanOf,
-  swap,
+  replaceOrThrow,
   unreachable,
   withMaster,
 } from "../../support/world.ts";
@@ -19,7 +19,7 @@ import { firstHostIn, groupsIn } from "./read.ts";
 
 const host = (name: string, ...addresses: string[]): HostIdentity => ({ name, addresses });
 const m2 = host("m2", "10.0.0.2");
-const first = (text: string, form: InventoryForm, group = "masters", who = m2): string =>
+const first = (text: string, form: InventoryFormat, group = "masters", who = m2): string =>
   editInventory(text, form, [], [{ group, host: who }]).text;
 
 describe("moving a host to the front of its group", () => {
@@ -94,7 +94,7 @@ describe("moving a host to the front of its group", () => {
       assert.equal(first(wanted, "yaml"), wanted);
     });
 
-  const refused: [string, InventoryForm, RegExp][] = [
+  const refused: [string, InventoryFormat, RegExp][] = [
     [
       "[masters:children]\na\nb\n[a]\nm1\n[b]\nm2\n",
       "ini",
@@ -131,18 +131,18 @@ describe("moving a host to the front of its group", () => {
         fc.boolean(),
         (lines, eol, final) => {
           const text = ["[masters]", ...lines].join(eol) + (final ? eol : "");
-          let now: string;
+          let result: string;
           try {
-            now = first(text, "ini");
+            result = first(text, "ini");
           } catch (error) {
             // A variable may change here, because the host's lines contradict each other.
             assert.match(String(error), /would have another value/);
             return;
           }
-          const groups = groupsIn(now, "ini");
+          const groups = groupsIn(result, "ini");
           assert.deepEqual(groups, groupsIn(text, "ini"));
-          if (groups["masters"]?.includes("m2") === true) assert.equal(firstHostIn(now, "ini", "masters"), "m2");
-          if (!text.includes("m[")) assert.deepEqual(now.split(/\r?\n/).sort(), text.split(/\r?\n/).sort());
+          if (groups["masters"]?.includes("m2") === true) assert.equal(firstHostIn(result, "ini", "masters"), "m2");
+          if (!text.includes("m[")) assert.deepEqual(result.split(/\r?\n/).sort(), text.split(/\r?\n/).sort());
         },
       ),
       { numRuns: 500 },
@@ -153,13 +153,10 @@ describe("moving a host to the front of its group", () => {
 describe("AnsibleInventory puts the host that holds a CA first", () => {
   const text =
     "[masters]\nmaster-[0:3].example.com\n[etcd]\nmaster-0.example.com\nmaster-1.example.com\nmaster-2.example.com\nmaster-3.example.com\n";
-  const held = (who: number, leaves: readonly number[]): { world: World; change: Change } => {
+  const withCaHolder = (who: number, leaves: readonly number[]): { world: World; change: Change } => {
     const { world, change } = removalPlanOf(4, leaves);
     const emptied = withMaster(world, master(0), { authority: [] });
-    const places = [
-      authorityFactsAt("/etc/origin/master/ca.serial.txt", "1F"),
-      authorityFactsAt("/etc/etcd/ca/serial", "0A"),
-    ];
+    const places = [caFactsAt("/etc/origin/master/ca.serial.txt", "1F"), caFactsAt("/etc/etcd/ca/serial", "0A")];
     return {
       world: {
         ...withMaster(emptied, master(who), { authority: places }),
@@ -168,8 +165,8 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
       change,
     };
   };
-  const planned = (who: number, leaves: readonly number[], world = held(who, leaves).world) => {
-    const [step] = planInventory(world, held(who, leaves).change);
+  const planned = (who: number, leaves: readonly number[], world = withCaHolder(who, leaves).world) => {
+    const [step] = planInventory(world, withCaHolder(who, leaves).change);
     return step?.do === "edit-inventory" ? { title: step.title, after: step.edit.after } : undefined;
   };
 
@@ -186,7 +183,7 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
   });
 
   it("even when the leaving host is already in no group, and then reports only the move", () => {
-    const { world, change } = held(2, [3]);
+    const { world, change } = withCaHolder(2, [3]);
     const step = planned(2, [3], {
       ...world,
       inventory: inventoryOfFile("./hosts", "[etcd]\nmaster-1.example.com\nmaster-2.example.com\n"),
@@ -197,12 +194,12 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
 
   it("and in no other case", () => {
     const without = (n: number) =>
-      `[masters]\n${n === 3 ? "master-[0:2].example.com" : "master-[1:3].example.com"}\n[etcd]\n${swap(text.split("[etcd]\n")[1] ?? "", `${master(n)}\n`, "")}`;
+      `[masters]\n${n === 3 ? "master-[0:2].example.com" : "master-[1:3].example.com"}\n[etcd]\n${replaceOrThrow(text.split("[etcd]\n")[1] ?? "", `${master(n)}\n`, "")}`;
     assert.equal(planned(0, [3])?.after, without(3));
     // If the CA's holder leaves, the CA goes to the next host of the group. Test before and after that handover.
     assert.equal(planned(0, [0])?.after, without(0));
     assert.equal(planned(1, [0])?.after, without(0));
     // Here the holder is unknown, because a master is unreachable.
-    assert.equal(planned(2, [3], unreachable(held(2, [3]).world, master(1)))?.after, without(3));
+    assert.equal(planned(2, [3], unreachable(withCaHolder(2, [3]).world, master(1)))?.after, without(3));
   });
 });

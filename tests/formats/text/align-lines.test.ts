@@ -9,7 +9,7 @@ const align = (before: string, after: string, ...gaps: number[]): string =>
     .join("");
 
 /** Checks that every matched pair has equal lines, and that both indexes increase. */
-function isSound(
+function isValidAlignment(
   before: readonly string[],
   after: readonly string[],
   aligned: readonly (number | undefined)[],
@@ -51,7 +51,7 @@ describe("alignLines", () => {
     fc.assert(
       fc.property(lines, lines, (before, after) => {
         const aligned = alignLines(before, after);
-        assert.ok(isSound(before, after, aligned));
+        assert.ok(isValidAlignment(before, after, aligned));
         assert.equal(aligned.filter((at) => at !== undefined).length, common(before, after));
       }),
     );
@@ -61,7 +61,7 @@ describe("alignLines", () => {
   const moved = ["new", ...many.slice(1, 9_000), "new", ...many.slice(9_007, -1), "newer"];
   it("handles two texts of 20,000 lines", () => {
     const aligned = alignLines(many, moved);
-    assert.ok(isSound(many, moved, aligned));
+    assert.ok(isValidAlignment(many, moved, aligned));
     assert.equal(aligned.filter((at) => at === undefined).length, 9);
     assert.deepEqual(aligned.slice(0, 3), [undefined, 1, 2]);
     assert.deepEqual(aligned.slice(8_999, 9_008), [8_999, ...Array<undefined>(7), 9_001]);

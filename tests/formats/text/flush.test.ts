@@ -4,12 +4,12 @@ import { createHash } from "node:crypto";
 import { after, it } from "node:test";
 import { flushShell } from "../../../providers/formats/text/shell-cleanup.ts";
 import { replaceScript } from "../../../providers/remote/host/replace-script.ts";
-import { PlayedHost, real, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, findTool, shells } from "../../support/fake-host.ts";
 
-const host = new PlayedHost(["sha256sum", "cp", "touch", "mkdir", "cmp", "chmod"]);
+const host = new FakeShellHost(["sha256sum", "cp", "touch", "mkdir", "cmp", "chmod"]);
 after(() => host.remove());
 host.fake("sync", "echo everything");
-host.fake("dd", `path=$(readlink /proc/$$/fd/1); echo "$path" >>"$HERE/flushed"; exec ${real("dd") ?? ""} "$@"`);
+host.fake("dd", `path=$(readlink /proc/$$/fd/1); echo "$path" >>"$HERE/flushed"; exec ${findTool("dd") ?? ""} "$@"`);
 const hash = (text: string) => createHash("sha256").update(text).digest("hex");
 
 for (const shell of shells) {

@@ -11,7 +11,7 @@ const signalsFolder = mkdtempSync(join(tmpdir(), "signals-"));
 after(() => rmSync(signalsFolder, { recursive: true }));
 
 /** Returns shell code that reports reaching this point, and waits until the test lets it continue. */
-const stopUntil = (name: string): string => `: >${name}; until [ -e ${name}-on ]; do sleep 0.05; done`;
+const pauseAt = (name: string): string => `: >${name}; until [ -e ${name}-on ]; do sleep 0.05; done`;
 
 interface ScriptEnd {
   readonly code: number | null;
@@ -20,11 +20,11 @@ interface ScriptEnd {
 }
 
 /** Runs a script that gets the signal `first` during its work, or exits normally, and gets a signal during cleanup. */
-async function ended(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> {
+async function runWithSignals(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> {
   const cwd = mkdtempSync(join(signalsFolder, "run-"));
   const at = (name: string): string => join(cwd, name);
   writeFileSync(at("mark"), "");
-  const script = `${cleanupOnExit(`${stopUntil("clearing")}; rm mark`)}; ${stopUntil("working")}; exit 3`;
+  const script = `${cleanupOnExit(`${pauseAt("clearing")}; rm mark`)}; ${pauseAt("working")}; exit 3`;
   // The script gets its own process group, as it does under `timeout`.
   const child = spawn(shell, ["-c", script], { cwd, detached: true, stdio: "ignore" });
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
@@ -41,9 +41,10 @@ async function ended(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> 
 describe("the cleanup is not interrupted by a second signal", () => {
   for (const shell of ["dash", "bash"]) {
     it(`${shell}, stopped by TERM`, async () =>
-      assert.deepEqual(await ended(shell, "SIGTERM"), { code: 143, left: false }));
+      assert.deepEqual(await runWithSignals(shell, "SIGTERM"), { code: 143, left: false }));
     it(`${shell}, stopped by HUP`, async () =>
-      assert.deepEqual(await ended(shell, "SIGHUP"), { code: 129, left: false }));
-    it(`${shell}, exiting normally`, async () => assert.deepEqual(await ended(shell), { code: 3, left: false }));
+      assert.deepEqual(await runWithSignals(shell, "SIGHUP"), { code: 129, left: false }));
+    it(`${shell}, exiting normally`, async () =>
+      assert.deepEqual(await runWithSignals(shell), { code: 3, left: false }));
   }
 });

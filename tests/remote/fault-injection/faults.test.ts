@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, test } from "node:test";
 import {
-  faultAt,
+  findFault,
   faultKinds,
-  faultsFrom,
+  parseFaults,
   faultyCommand,
   phasesOf,
 } from "../../../providers/remote/fault-injection/faults.ts";
@@ -15,20 +15,20 @@ import {
 const at = { resource: "EtcdMembership", number: 2, does: "remove-member" };
 
 test("a fault matches by step number or by action, and only in its own phase", () => {
-  const [byNumber, byDeed, anywhere] = faultsFrom(
+  const [byNumber, byDeed, anywhere] = parseFaults(
     "EtcdMembership:2:before:kill-engine,EtcdMembership:remove-member:in:lose-answer,*:2:after:kill-engine",
   );
   assert.ok(byNumber && byDeed && anywhere);
-  assert.equal(faultAt([byNumber], at, "before"), byNumber);
-  assert.equal(faultAt([byNumber], at, "in"), undefined);
-  assert.equal(faultAt([byNumber], { ...at, number: 1 }, "before"), undefined);
-  assert.equal(faultAt([byDeed], at, "in"), byDeed);
-  assert.equal(faultAt([byDeed], { ...at, resource: "MasterConfig" }, "in"), undefined);
-  assert.equal(faultAt([anywhere], { ...at, resource: "MasterConfig" }, "after"), anywhere);
+  assert.equal(findFault([byNumber], at, "before"), byNumber);
+  assert.equal(findFault([byNumber], at, "in"), undefined);
+  assert.equal(findFault([byNumber], { ...at, number: 1 }, "before"), undefined);
+  assert.equal(findFault([byDeed], at, "in"), byDeed);
+  assert.equal(findFault([byDeed], { ...at, resource: "MasterConfig" }, "in"), undefined);
+  assert.equal(findFault([anywhere], { ...at, resource: "MasterConfig" }, "after"), anywhere);
 });
 
 test("an empty variable means no faults, and a malformed entry is quoted in the error", () => {
-  assert.deepEqual(faultsFrom(""), []);
+  assert.deepEqual(parseFaults(""), []);
   for (const wrong of [
     "EtcdMembership:1:in",
     "EtcdMembership:1:during:kill-engine",
@@ -37,16 +37,16 @@ test("an empty variable means no faults, and a malformed entry is quoted in the 
     "EtcdMembership::in:kill-engine",
     "EtcdMembership:1:in:kill-engine:more",
   ])
-    assert.throws(() => faultsFrom(wrong), { name: "Refusal", message: new RegExp(`"${wrong}" is not`) });
+    assert.throws(() => parseFaults(wrong), { name: "Refusal", message: new RegExp(`"${wrong}" is not`) });
 });
 
 test("a fault in an impossible phase is refused, with the reason and the valid phases", () => {
   for (const kind of faultKinds)
     for (const phase of ["before", "in", "after"] as const) {
       const text = `EtcdMembership:1:${phase}:${kind}`;
-      if (phasesOf(kind).includes(phase)) assert.deepEqual(faultsFrom(text)[0]?.kind, kind);
+      if (phasesOf(kind).includes(phase)) assert.deepEqual(parseFaults(text)[0]?.kind, kind);
       else
-        assert.throws(() => faultsFrom(text), {
+        assert.throws(() => parseFaults(text), {
           name: "Refusal",
           message: new RegExp(`"${text}" cannot happen: ${phase} a step .+; ${kind} goes with in$`),
         });

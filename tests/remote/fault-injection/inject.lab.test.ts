@@ -19,7 +19,7 @@ import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it, mock } from "node:test";
 import { takeArchive } from "../../../providers/backup/apply-archive.ts";
 import { etcdConfigContent } from "../../../providers/cluster/archive/script.ts";
-import { armFaults, runWithFaults } from "../../../providers/remote/fault-injection/inject.ts";
+import { loadFaults, runWithFaults } from "../../../providers/remote/fault-injection/inject.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
@@ -44,20 +44,20 @@ beforeEach(() => {
   mock.method(console, "log", (line: string) => printed.push(line));
 });
 afterEach(async () => {
-  armed("", false);
+  setFaults("", false);
   mock.restoreAll();
   await connections.close();
   rmSync(folder, { recursive: true });
 });
 
-function armed(faults: string, isLab = true): void {
+function setFaults(faults: string, isLab = true): void {
   process.env["OPENSHIFT_MASTERS_FAULT"] = faults;
-  armFaults(isLab);
+  loadFaults(isLab);
   delete process.env["OPENSHIFT_MASTERS_FAULT"];
 }
 const file = (name: string): string => join(folder, name);
 /** A step with two commands, of which the first only reads. */
-const lookAndWrite = () =>
+const readAndWrite = () =>
   runWithFaults(
     point,
     async () => {
@@ -72,7 +72,7 @@ const errorOf = (work: Promise<unknown>): Promise<Error> =>
     (error: unknown) => (error instanceof Error ? error : assert.fail(String(error))),
   );
 const outcome = async (): Promise<string> => {
-  const error = await errorOf(lookAndWrite());
+  const error = await errorOf(readAndWrite());
   return error instanceof RemoteError ? error.outcome : "no RemoteError";
 };
 const written = (): string | undefined =>
@@ -82,16 +82,16 @@ const full = /File too large|I\/O error/;
 
 describe("in a step", () => {
   it("fail: the command returns an error, and nothing was done", async () => {
-    armed("MasterConfig:edit:in:fail");
+    setFaults("MasterConfig:edit:in:fail");
     assert.equal(await outcome(), "failed");
     assert.equal(written(), undefined);
     assert.deepEqual(printed, ["fault: fail in MasterConfig 1 (edit)"]);
-    await lookAndWrite();
+    await readAndWrite();
     assert.equal(written(), "x\n", "a fault is met once");
   });
   it("hang: the command times out locally and on the host, and the error has the host and the elapsed time", async () => {
-    armed("MasterConfig:edit:in:hang");
-    const error = await errorOf(lookAndWrite());
+    setFaults("MasterConfig:edit:in:hang");
+    const error = await errorOf(readAndWrite());
     assert.match(
       error.message,
       /^writing the file on master-0\.example\.com failed: not finished within 3 s, so it was ended after \d[.\d]* s; how much of it was done is unknown/,
@@ -99,7 +99,7 @@ describe("in a step", () => {
     assert.equal(written(), undefined);
   });
   it("disk-full: no command of the step can write to a file", async () => {
-    armed("MasterConfig:edit:in:disk-full");
+    setFaults("MasterConfig:edit:in:disk-full");
     const error = await errorOf(
       runWithFaults(
         point,
@@ -112,17 +112,17 @@ describe("in a step", () => {
     );
     assert.match(error.message, full);
     assert.equal(written(), "");
-    await lookAndWrite();
+    await readAndWrite();
     assert.equal(written(), "x\n", "the next step has room again");
   });
   it("lose-answer: the command ran, but its outcome is reported as unknown", async () => {
-    armed("MasterConfig:edit:in:lose-answer");
+    setFaults("MasterConfig:edit:in:lose-answer");
     assert.equal(await outcome(), "unknown");
     assert.equal(written(), "x\n");
     assert.equal(connections.stats.connections, 1, "the link itself stays");
   });
   it("drop-link: the connection is lost, the command continues on the host, and the next command reconnects", async () => {
-    armed("MasterConfig:edit:in:drop-link");
+    setFaults("MasterConfig:edit:in:drop-link");
     assert.equal(await outcome(), "unknown");
     assert.equal(written(), undefined, "cut off before it ended");
     await waitUntil(() => written() === "x\n");
@@ -136,14 +136,14 @@ describe("in a step", () => {
         () => thisMachine.run(`echo x >${file("written")}`, { what: "writing the file", deadline: 60 }),
         () => Promise.resolve(),
       );
-    armed("MasterConfig:edit:in:drop-link,MasterConfig:edit:in:lose-answer");
+    setFaults("MasterConfig:edit:in:drop-link,MasterConfig:edit:in:lose-answer");
     await step();
     assert.deepEqual(printed, []);
     for (const [kind, message] of [
       ["fail", /exit 1/],
       ["disk-full", full],
     ] as const) {
-      armed(`MasterConfig:edit:in:${kind}`);
+      setFaults(`MasterConfig:edit:in:${kind}`);
       const error = await errorOf(step());
       assert.ok(error instanceof RemoteError);
       assert.match(error.message, message);
@@ -152,7 +152,7 @@ describe("in a step", () => {
 });
 
 it("commands that the step sends to another host are not affected", async () => {
-  armed("MasterConfig:edit:in:fail");
+  setFaults("MasterConfig:edit:in:fail");
   const balancer = connections.host({ name: "127.0.0.1", address: "127.0.0.1" });
   await runWithFaults(
     point,
@@ -164,17 +164,17 @@ it("commands that the step sends to another host are not affected", async () => 
 
 describe("before and after a step", () => {
   it("fail: before the step nothing is done, and after the step everything is done", async () => {
-    armed("MasterConfig:1:before:fail");
-    assert.match((await errorOf(lookAndWrite())).message, /fault: the step failed on purpose, before it was done/);
+    setFaults("MasterConfig:1:before:fail");
+    assert.match((await errorOf(readAndWrite())).message, /fault: the step failed on purpose, before it was done/);
     assert.equal(written(), undefined);
-    armed("MasterConfig:1:after:fail");
-    assert.match((await errorOf(lookAndWrite())).message, /after it was done/);
+    setFaults("MasterConfig:1:after:fail");
+    assert.match((await errorOf(readAndWrite())).message, /after it was done/);
     assert.equal(written(), "x\n");
   });
   it("drop-link: a held command is reported as lost, and the step itself reconnects", async () => {
     const held = await host.hold("echo locked; cat", { what: "taking the lock", deadline: 60 });
-    armed("MasterConfig:1:before:drop-link");
-    await lookAndWrite();
+    setFaults("MasterConfig:1:before:drop-link");
+    await readAndWrite();
     assert.equal(written(), "x\n");
     assert.equal((await held.lost).outcome, "unknown");
     assert.equal(connections.stats.connections, 2);
@@ -182,8 +182,8 @@ describe("before and after a step", () => {
 });
 
 it("outside a lab, the variable is ignored even if it is invalid", async () => {
-  armed("MasterConfig:edit:in:fail,nonsense", false);
-  await lookAndWrite();
+  setFaults("MasterConfig:edit:in:fail,nonsense", false);
+  await readAndWrite();
   assert.deepEqual([printed, written()], [[], "x\n"]);
 });
 
@@ -215,7 +215,7 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
     ["lose-answer", /the connection was lost/],
     ["drop-link", /the connection was lost/],
   ] as const) {
-    armed(`MasterBackup:1:in:${kind}`);
+    setFaults(`MasterBackup:1:in:${kind}`);
     assert.match((await errorOf(run(kind.replace("-", "")))).message, seen);
     assert.deepEqual(sets(), [], kind);
   }
@@ -230,13 +230,13 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
 
 describe("faults that kill a process, tested under a parent process named `pulumi`", () => {
   /** Runs a step that writes a local file, as a child of a process named pulumi. Returns how both processes exited. */
-  function below(fault: string): { engine: string; said: string } {
+  function runUnderPulumi(fault: string): { engine: string; said: string } {
     const engine = file("pulumi");
     symlinkSync(process.execPath, engine);
     const provider = `
-      const { armFaults, runWithFaults } = await import(${JSON.stringify(new URL("../../../providers/remote/fault-injection/inject.ts", import.meta.url).href)});
+      const { loadFaults, runWithFaults } = await import(${JSON.stringify(new URL("../../../providers/remote/fault-injection/inject.ts", import.meta.url).href)});
       const { thisMachine } = await import(${JSON.stringify(new URL("../../../providers/remote/machine/local-host.ts", import.meta.url).href)});
-      armFaults(true);
+      loadFaults(true);
       await runWithFaults(${JSON.stringify(here)}, () => thisMachine.run("echo x >${file("written")}", { what: "writing", deadline: 60 }), async () => {});
       require("node:fs").writeFileSync(${JSON.stringify(file("outlived"))}, "");`;
     const parent = `
@@ -252,14 +252,14 @@ describe("faults that kill a process, tested under a parent process named `pulum
     return { engine: signal ?? String(status), said: stdout };
   }
   it("kill-engine: pulumi dies, and the provider finishes its step", async () => {
-    const { engine, said } = below("MasterConfig:1:in:kill-engine");
+    const { engine, said } = runUnderPulumi("MasterConfig:1:in:kill-engine");
     assert.equal(engine, "SIGKILL");
     assert.match(said, /^fault: kill-engine in MasterConfig 1 \(edit\)$/m);
     await waitUntil(() => existsSync(file("outlived")));
     assert.equal(written(), "x\n");
   });
   it("kill-provider: the provider dies immediately, and pulumi notices", () => {
-    const { engine, said } = below("MasterConfig:1:before:kill-provider");
+    const { engine, said } = runUnderPulumi("MasterConfig:1:before:kill-provider");
     assert.equal(engine, "0");
     assert.equal(said, "fault: kill-provider before MasterConfig 1 (edit)\nprovider: SIGKILL\n");
     assert.deepEqual([existsSync(file("outlived")), written()], [false, undefined]);

@@ -126,19 +126,19 @@ describe("replaceFile", () => {
     ...over,
   });
   /** Captures a file's content and metadata, except its access time. */
-  const picture = (name: string) => {
+  const fileState = (name: string) => {
     const { ino, mode, uid, gid, mtimeMs } = statSync(at(name));
     return { ino, mode, uid, gid, mtimeMs, content: readFileSync(at(name), "latin1") };
   };
   const refused = async (promise: Promise<void>, message: RegExp) => {
-    const before = picture("haproxy.cfg");
+    const before = fileState("haproxy.cfg");
     await assert.rejects(promise, (error) => {
       assert.ok(error instanceof RemoteError, String(error));
       assert.match(error.message, message);
       assert.equal(error.outcome, "not-done");
       return true;
     });
-    assert.deepEqual(picture("haproxy.cfg"), before);
+    assert.deepEqual(fileState("haproxy.cfg"), before);
     assert.deepEqual(temporaries(), []);
   };
   const temporaries = () => readdirSync(folder).filter((name) => name.startsWith("."));
@@ -149,9 +149,9 @@ describe("replaceFile", () => {
     if (isRoot) chownSync(at("haproxy.cfg"), 1234, 4321);
     chmodSync(at("haproxy.cfg"), 0o751);
     utimesSync(at("haproxy.cfg"), 1, 1);
-    const before = picture("haproxy.cfg");
+    const before = fileState("haproxy.cfg");
     await replaceFile(host, replacement());
-    const now = picture("haproxy.cfg");
+    const now = fileState("haproxy.cfg");
     assert.equal(now.content, content.toString("latin1"));
     assert.deepEqual([now.mode, now.uid, now.gid], [before.mode, before.uid, before.gid]);
     assert.notEqual(now.ino, before.ino, "by rename");
@@ -223,14 +223,14 @@ describe("replaceFile", () => {
       /not all of the new content arrived/,
     );
     await refused(replaceFile(host, replacement({ validate: () => "no-such-program" })), /no-such-program: not found/);
-    const before = picture("haproxy.cfg");
+    const before = fileState("haproxy.cfg");
     const deadline = await shortDeadline(host);
     await assert.rejects(
       replaceFile(host, replacement({ validate: () => "sleep 120", deadline })),
       /not finished within [\d.]+ s/,
     );
     await waitUntil(() => temporaries().length === 0);
-    assert.deepEqual(picture("haproxy.cfg"), before);
+    assert.deepEqual(fileState("haproxy.cfg"), before);
     assert.deepEqual(temporaries(), []);
   });
 
@@ -249,7 +249,7 @@ describe("replaceFile", () => {
   });
 
   test("leaves the file unchanged and no temporary file if the connection is lost", async () => {
-    const before = picture("haproxy.cfg");
+    const before = fileState("haproxy.cfg");
     const [validating, goOn] = [at("validating"), at("go on")];
     const validate = () => sh`: >${validating}; until [ -e ${goOn} ]; do sleep 0.05; done; exit 1`;
     const replacing = assert.rejects(
@@ -262,7 +262,7 @@ describe("replaceFile", () => {
     await replacing;
     writeFileSync(goOn, "");
     await waitUntil(() => temporaries().length === 0);
-    assert.deepEqual(picture("haproxy.cfg"), before);
+    assert.deepEqual(fileState("haproxy.cfg"), before);
     assert.deepEqual(temporaries(), []);
   });
 

@@ -7,7 +7,7 @@ import { after, afterEach, before, describe, it } from "node:test";
 import fc from "fast-check";
 import { takeArchive } from "../../../providers/backup/apply-archive.ts";
 import { maxFileBytes, withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
-import { masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../../providers/cluster/master/probe.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
@@ -157,7 +157,7 @@ describe("a host that returns arbitrary output", () => {
       const host = openHost(await forced(script));
       const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
       const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/backup" });
-      const facts = await queryHost(host, probe, asked, masterFacts);
+      const facts = await queryHost(host, probe, asked, parseMasterFacts);
       if ("unreachable" in facts) {
         assert.match(facts.unreachable, seen);
         assert.doesNotMatch(facts.unreachable, /[\x00-\x09\x0b-\x1f\x7f-\x9f]/);

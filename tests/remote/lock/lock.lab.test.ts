@@ -6,7 +6,7 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clusterShell } from "../../../providers/cluster/api/oc-environment.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { lookAtHostLock } from "../../../providers/remote/lock/inspect.ts";
+import { probeHostLock } from "../../../providers/remote/lock/inspect.ts";
 import { runCachePath } from "../../../providers/remote/lock/run-cache.ts";
 import { lockPath } from "../../../providers/remote/lock/script.ts";
 import { type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";
@@ -33,12 +33,12 @@ afterEach(async () => {
 after(() => Promise.all(masterSshds.map((sshd) => sshd.stop())));
 
 /** With these timeouts, no host frees the lock during a test, even on a heavily loaded machine. */
-const calm: LockTimes = { freed: 120, beat: 1, ending: 0.4, orphan: 240 };
+const longTimeouts: LockTimes = { freed: 120, beat: 1, ending: 0.4, orphan: 240 };
 /** Returns the shortest timeouts that a busy machine does not exceed by chance. */
-async function hasty(): Promise<LockTimes> {
+async function shortTimeouts(): Promise<LockTimes> {
   const asked = performance.now();
-  await lookAtHostLock(masterHost(target(0)));
-  return { ...calm, freed: Math.max(6, Math.ceil((performance.now() - asked) / 50)) };
+  await probeHostLock(masterHost(target(0)));
+  return { ...longTimeouts, freed: Math.max(6, Math.ceil((performance.now() - asked) / 50)) };
 }
 const place = (n: number) => masterSshds[n] ?? assert.fail();
 /** Returns the SSH target of master `n`. Each has its own loopback address, so that the masters have an order. */
@@ -48,7 +48,7 @@ const target = (n: number, over: Partial<SshSettings> = {}): LockRunOptions["mas
   return { name: `master-${n}.example.com`, address, settings: place(n).settings({ knownHosts, ...over }) };
 };
 function begin(order: Partial<LockRunOptions> = {}, engine?: string): LockRun {
-  const run = new LockRun({ run: "a", masters: [target(0)], times: calm, ...order }, engine);
+  const run = new LockRun({ run: "a", masters: [target(0)], times: longTimeouts, ...order }, engine);
   runs.push(run);
   return run;
 }
@@ -62,7 +62,7 @@ async function freeAt(n: number): Promise<number> {
   const waiting = { what: "waiting for the lock", deadline: 240 };
   return Number((await masterHost(target(n)).run(`flock ${lockPath} date +%s%3N`, waiting)).stdout);
 }
-const isFree = async (n: number) => (await lookAtHostLock(masterHost(target(n)))).state === "free";
+const isFree = async (n: number) => (await probeHostLock(masterHost(target(n)))).state === "free";
 const worked = async (n: number) =>
   (
     await masterHost(target(n)).run("cat /run/lock/work 2>/dev/null; rm -f /run/lock/work", {
@@ -81,7 +81,7 @@ describe("the time for which the lock was free", () => {
     const lock = await lockAll(
       masters.map((n) => masterHost(target(n))),
       "a",
-      calm,
+      longTimeouts,
     );
     lock.release();
     await Promise.all(masters.map(freeAt));
@@ -115,7 +115,7 @@ describe("the run's cache", () => {
   /** Acts like `oc`: writes under HOME, and prints what was already there. */
   const useHome = (): Promise<string> => onHost(`${clusterShell}\nls -A "$HOME"; : >"$HOME/groups"`);
   async function whileLocked(work: () => Promise<void>): Promise<void> {
-    const lock = await lockAll([masterHost(target(0))], "a", calm);
+    const lock = await lockAll([masterHost(target(0))], "a", longTimeouts);
     await work().finally(() => lock.release());
     await freeAt(0);
   }
@@ -177,10 +177,10 @@ describe("several runs at once", () => {
     const run = begin({}, `127.0.0.1:${typeof at === "object" ? (at?.port ?? 0) : 0}`);
     assert.equal((await run.answer()).did, "locked");
     const held = { name: "Refusal", message: /is held by run a of/ };
-    await assert.rejects(lockAll([masterHost(target(0))], "b", { ...calm, orphan: 600 }), held);
+    await assert.rejects(lockAll([masterHost(target(0))], "b", { ...longTimeouts, orphan: 600 }), held);
     await new Promise((resolve) => engine.close(resolve));
-    await assert.rejects(lockAll([masterHost(target(0))], "b", { ...calm, orphan: 0.5 }), held);
-    const waiting = lockAll([masterHost(target(0))], "b", { ...calm, orphan: 600 });
+    await assert.rejects(lockAll([masterHost(target(0))], "b", { ...longTimeouts, orphan: 0.5 }), held);
+    const waiting = lockAll([masterHost(target(0))], "b", { ...longTimeouts, orphan: 600 });
     assert.equal(await Promise.race([waiting, sleep(1500, "waits")]), "waits");
     void run.end();
     (await waiting).release();
@@ -194,13 +194,13 @@ describe("an owner that is gone", () => {
     assert.equal(await isFree(0), false);
     const killed = Date.now();
     run.child.kill("SIGKILL");
-    assert.ok((await freeAt(0)) - killed < (calm.freed * 1000) / 2);
+    assert.ok((await freeAt(0)) - killed < (longTimeouts.freed * 1000) / 2);
   });
 
   it("on a half-open connection, it notices the loss before the host frees the lock automatically", async () => {
     const link = await new FreezableLink(place(0).port).listen();
     links.push(link);
-    const times = await hasty();
+    const times = await shortTimeouts();
     const run = begin({ masters: [target(0, { port: link.port })], times });
     assert.equal((await run.answer()).did, "locked");
     // The lock is held beyond the host's timeout, because the heartbeats still arrive.
@@ -216,17 +216,17 @@ describe("an owner that is gone", () => {
       /the lock on the masters was lost, nothing more is done: master-0\S* did not answer for \d+ s/,
     );
     assert.ok(answer.at < (await free), `known at ${answer.at}, free at ${await free}`);
-    (await lockAll([masterHost(target(0))], "b", calm)).release();
+    (await lockAll([masterHost(target(0))], "b", longTimeouts)).release();
   });
 
   it("if it is suspended between verifying the lock and sending a command, it does not send the command", async () => {
-    const run = begin({ masters: [target(0), target(1)], times: await hasty() });
+    const run = begin({ masters: [target(0), target(1)], times: await shortTimeouts() });
     assert.equal((await run.answer()).did, "locked");
     assert.equal((await run.told("work")).did, "work");
     assert.deepEqual([await worked(0), await worked(1)], ["worked\n", "worked\n"]);
     const woken = run.told("sleep");
     await Promise.all([freeAt(0), freeAt(1)]);
-    const other = await lockAll([masterHost(target(0)), masterHost(target(1))], "b", calm);
+    const other = await lockAll([masterHost(target(0)), masterHost(target(1))], "b", longTimeouts);
     run.child.kill("SIGCONT");
     assert.match(
       (await woken).why ?? "",
@@ -239,8 +239,8 @@ describe("an owner that is gone", () => {
   });
 
   it("if it is suspended only briefly, it verifies the lock again and continues", async () => {
-    const { freed } = await hasty();
-    const run = begin({ times: { ...calm, freed: 2 * freed } });
+    const { freed } = await shortTimeouts();
+    const run = begin({ times: { ...longTimeouts, freed: 2 * freed } });
     assert.equal((await run.answer()).did, "locked");
     const woken = run.told("sleep");
     // The pause is over a third of the timeout, which forces a new verification, but under the full timeout.
@@ -270,7 +270,7 @@ describe("side effects of the lock", () => {
     const run = (script: string) => host.run(script, { what: "", deadline: 60 });
     await run(`: >>${lockPath}; chmod 666 ${lockPath}`);
     const inode = (await run(`stat -c %i ${lockPath}`)).stdout;
-    const lock = await lockAll([host], "a", calm);
+    const lock = await lockAll([host], "a", longTimeouts);
     assert.equal((await run(`stat -c %a ${lockPath}`)).stdout, "600\n");
     lock.release();
     await freeAt(2);
@@ -280,7 +280,7 @@ describe("side effects of the lock", () => {
 
 it("verifying the lock leaves no timer that would keep a finished process alive", async () => {
   const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
-  const lock = await lockAll([masterHost(target(0))], "a", calm);
+  const lock = await lockAll([masterHost(target(0))], "a", longTimeouts);
   const before = timers();
   await lock.prove(0);
   const left = timers();

@@ -3,15 +3,15 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import {
   type HolderConnection,
-  type JudgingMachine,
+  type LocalMachine,
   type LockOwner,
-  judgeOwner,
-  ownerInWords,
+  checkOwnerGone,
+  describeOwner,
   ownerLine,
   peerAddress,
-  readLockLine,
+  parseLockLine,
 } from "../../../providers/remote/lock/owner.ts";
-import { judgeLock, readLockFacts, showLock } from "../../../providers/remote/lock/status.ts";
+import { checkLockClearable, parseLockFacts, formatLock } from "../../../providers/remote/lock/status.ts";
 
 const origin = { machine: "aa11", boot: "bb22", pidns: "4026531836", start: "700", engine: "127.0.0.1:4711" };
 const owner: LockOwner = {
@@ -23,7 +23,7 @@ const owner: LockOwner = {
   origin,
 };
 const link: HolderConnection = { peer: "10.0.0.9:50000", state: "ESTAB", timer: "keepalive,118min,0" };
-const hereIs = (over: Partial<JudgingMachine> = {}): JudgingMachine => ({
+const hereIs = (over: Partial<LocalMachine> = {}): LocalMachine => ({
   ...{ machine: "aa11", boot: "bb22", pidns: "4026531836", host: "desk", bootedAt: Date.parse("2026-11-29T00:00:00Z") },
   ...{ addresses: ["127.0.0.1", "10.0.0.9"], startOf: (pid: number) => (pid === 42 ? "700" : undefined) },
   ...over,
@@ -63,22 +63,22 @@ describe("the line in the lock file", () => {
         fc.option(fc.record({ pid: fc.nat(), start: number }, noNullPrototype), { nil: undefined }),
         (first, holder) => {
           const line = `${ownerLine(first)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
-          const read = readLockLine(line);
+          const read = parseLockLine(line);
           // The last @ separates the user from the host.
           assert.ok(read !== undefined);
-          assert.equal(ownerInWords(read.owner), ownerInWords(first));
+          assert.equal(describeOwner(read.owner), describeOwner(first));
           assert.deepEqual([read.owner.origin, read.holder], [first.origin, holder]);
         },
       ),
     );
   });
   it("from an earlier version has an owner without process details", () => {
-    const read = readLockLine("run 1-a of ops@desk, process 42, since 2026-11-30T10:15:00.000Z");
+    const read = parseLockLine("run 1-a of ops@desk, process 42, since 2026-11-30T10:15:00.000Z");
     assert.deepEqual(read, { owner: { ...owner, run: "1-a", origin: undefined }, holder: undefined });
   });
   it("from another program has no owner", () => {
     for (const line of ["", " ", "hello", `${ownerLine(owner)}; and more`, `x ${ownerLine(owner)}`, "run a of b"])
-      assert.equal(readLockLine(line), undefined, line);
+      assert.equal(parseLockLine(line), undefined, line);
   });
 });
 
@@ -86,7 +86,7 @@ describe("deciding whether the owner is gone", () => {
   const table: [
     what: string,
     owner: LockOwner | undefined,
-    here: JudgingMachine,
+    here: LocalMachine,
     link: HolderConnection | undefined,
     gone: boolean,
     says: RegExp,
@@ -189,7 +189,7 @@ describe("deciding whether the owner is gone", () => {
   ];
   for (const [what, who, here, by, gone, says] of table)
     it(`${what}: ${gone ? "yes" : "not proved"}`, () => {
-      const verdict = judgeOwner(who, here, by);
+      const verdict = checkOwnerGone(who, here, by);
       assert.equal(verdict.gone, gone, JSON.stringify(verdict));
       assert.match(verdict.gone ? verdict.proof : verdict.why, says);
     });
@@ -201,15 +201,15 @@ describe("deciding whether the owner is gone", () => {
 
 describe("inspecting the lock", () => {
   const line = `${ownerLine(owner)}; holder 900 start 55 `;
-  const held = (...more: string[]) => readLockFacts(["state held", `line ${line}`, ...more, ""].join("\n"));
-  const holdersOf = (look: ReturnType<typeof readLockFacts>) =>
+  const held = (...more: string[]) => parseLockFacts(["state held", `line ${line}`, ...more, ""].join("\n"));
+  const holdersOf = (look: ReturnType<typeof parseLockFacts>) =>
     look.state === "held" ? look.holders.map(({ pid }) => pid) : "free";
 
   it("takes the holder from the kernel, or else from the lock file, and ignores processes that only try to lock", () => {
     assert.deepEqual(holdersOf(held("open 900 55 yes sh", "open 901 60 no sh")), [900]);
     assert.deepEqual(holdersOf(held("open 900 55 no sh", "open 901 60 no sh")), [900]);
     assert.deepEqual(holdersOf(held("open 900 56 yes sh")), []);
-    const old = readLockFacts(`state held\nline ${ownerInWords(owner)} \nopen 900 55 no sh\nopen 901 60 no cat\n`);
+    const old = parseLockFacts(`state held\nline ${describeOwner(owner)} \nopen 900 55 no sh\nopen 901 60 no cat\n`);
     assert.deepEqual(holdersOf(old), [900, 901]);
   });
   it("does not clear the lock if no holder can be identified, even if the owner is gone", () => {
@@ -218,7 +218,7 @@ describe("inspecting the lock", () => {
       'sock CLOSE-WAIT 0 0 10.0.0.1:22 10.0.0.9:50000 users:(("sshd",pid=800,fd=4))',
       "kin 901 800",
     );
-    assert.equal(look.state === "held" && judgeLock(look, hereIs()).gone, false);
+    assert.equal(look.state === "held" && checkLockClearable(look, hereIs()).gone, false);
   });
   for (const users of [
     '(("sshd",pid=800,fd=4))',
@@ -237,19 +237,19 @@ describe("inspecting the lock", () => {
         state: "ESTAB",
         timer: "on,1.2sec,4",
       });
-      assert.deepEqual(showLock(look, hereIs()).slice(0, 2), [
-        `held by ${ownerInWords(owner)}`,
+      assert.deepEqual(formatLock(look, hereIs()).slice(0, 2), [
+        `held by ${describeOwner(owner)}`,
         "  on the master by process 900 (sh), through SSH from 10.0.0.9:50000 (does not acknowledge what is sent: 4 times so far, next in 1.2sec)",
       ]);
     });
   it("escapes text from the host, and reports output that cannot be parsed", () => {
-    const evil = readLockFacts("state held\nline \x1b[2J\x1b]0;gotcha\x07\u202e\nopen 900 55 yes \x1b[31msh\n");
-    const shown = showLock(evil, hereIs()).join("\n");
+    const evil = parseLockFacts("state held\nline \x1b[2J\x1b]0;gotcha\x07\u202e\nopen 900 55 yes \x1b[31msh\n");
+    const shown = formatLock(evil, hereIs()).join("\n");
     assert.doesNotMatch(shown, /[\x00-\x09\x0b-\x1f\u202e]/);
     assert.match(shown, /somebody unknown; the file says: \\x1b\[2J/);
     for (const answer of ["", "hello\x1b[2J", "state held\n", "state\n"])
       assert.throws(
-        () => readLockFacts(answer),
+        () => parseLockFacts(answer),
         (error: Error) => /^the answer is none: [^\x00-\x1f]*$/.test(error.message),
       );
   });

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import fc from "fast-check";
-import { runConcurrently, withWorkBeside } from "../../../providers/remote/machine/concurrently.ts";
+import { runConcurrently, withBackgroundTasks } from "../../../providers/remote/machine/concurrently.ts";
 
 /** Runs fake tasks that take a few event loop turns, and tracks how many run at once. */
-class Yard {
+class TaskTracker {
   running = 0;
   most = 0;
   readonly begun: number[] = [];
@@ -28,17 +28,17 @@ describe("runConcurrently", () => {
         fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 30 }),
         fc.integer({ min: 1, max: 12 }),
         async (turns, atOnce) => {
-          const yard = new Yard();
-          const did = await runConcurrently([...turns.entries()], atOnce, ([at, n]) => yard.work(at, n));
+          const tracker = new TaskTracker();
+          const did = await runConcurrently([...turns.entries()], atOnce, ([at, n]) => tracker.work(at, n));
           assert.deepEqual(
             did,
             turns.map((_, at) => `did ${at}`),
           );
           assert.deepEqual(
-            yard.begun,
+            tracker.begun,
             turns.map((_, at) => at),
           );
-          assert.equal(yard.most, Math.min(atOnce, turns.length));
+          assert.equal(tracker.most, Math.min(atOnce, turns.length));
         },
       ),
       { numRuns: 200 },
@@ -46,21 +46,25 @@ describe("runConcurrently", () => {
   });
 
   it("starts the next task as soon as any task finishes", async () => {
-    const yard = new Yard();
-    await runConcurrently([40, 1, 1, 1, 1, 1], 2, (turns) => yard.work(turns === 40 ? 0 : yard.begun.length, turns));
-    assert.equal(yard.ended.at(-1), 0);
+    const tracker = new TaskTracker();
+    await runConcurrently([40, 1, 1, 1, 1, 1], 2, (turns) =>
+      tracker.work(turns === 40 ? 0 : tracker.begun.length, turns),
+    );
+    assert.equal(tracker.ended.at(-1), 0);
   });
 
   it("after a failure, starts no new task, waits for the running ones, and throws the error", async () => {
-    const yard = new Yard();
-    const failing = runConcurrently([9, 1, 9, 1, 1], 3, (turns) => yard.work(yard.begun.length, turns, turns === 1));
+    const tracker = new TaskTracker();
+    const failing = runConcurrently([9, 1, 9, 1, 1], 3, (turns) =>
+      tracker.work(tracker.begun.length, turns, turns === 1),
+    );
     await assert.rejects(failing, { message: "1 failed" });
-    assert.deepEqual([yard.running, yard.begun, yard.ended], [0, [0, 1, 2], [1, 0, 2]]);
+    assert.deepEqual([tracker.running, tracker.begun, tracker.ended], [0, [0, 1, 2], [1, 0, 2]]);
   });
 
   it("combines several failures into one error with every message", async () => {
-    const yard = new Yard();
-    const failing = runConcurrently([0, 1, 2], 3, (at) => yard.work(at, 2, at !== 1));
+    const tracker = new TaskTracker();
+    const failing = runConcurrently([0, 1, 2], 3, (at) => tracker.work(at, 2, at !== 1));
     await assert.rejects(failing, {
       name: "AggregateError",
       message: "0 failed\n2 failed",
@@ -80,18 +84,22 @@ describe("runConcurrently", () => {
 
 describe("a background task", () => {
   /** Runs the main task (0) and its background task (1), each for the given number of turns. */
-  const both = (yard: Yard, turns: readonly [number, number], failing: readonly number[] = []): Promise<void> =>
-    withWorkBeside(async (begin) => {
+  const both = (
+    tracker: TaskTracker,
+    turns: readonly [number, number],
+    failing: readonly number[] = [],
+  ): Promise<void> =>
+    withBackgroundTasks(async (begin) => {
       begin(async () => {
-        await yard.work(1, turns[1], failing.includes(1));
+        await tracker.work(1, turns[1], failing.includes(1));
       });
-      await yard.work(0, turns[0], failing.includes(0));
+      await tracker.work(0, turns[0], failing.includes(0));
     });
 
   it("runs at the same time, and is waited for", async () => {
-    const yard = new Yard();
-    await both(yard, [1, 9]);
-    assert.deepEqual([yard.most, yard.ended], [2, [0, 1]]);
+    const tracker = new TaskTracker();
+    await both(tracker, [1, 9]);
+    assert.deepEqual([tracker.most, tracker.ended], [2, [0, 1]]);
   });
 
   for (const [failing, turns] of [
@@ -99,11 +107,11 @@ describe("a background task", () => {
     [1, [9, 1]],
   ] as const)
     it(`the failure of task ${failing} is thrown after the other task has finished`, async () => {
-      const yard = new Yard();
-      await assert.rejects(both(yard, turns, [failing]), { message: `${failing} failed` });
-      assert.deepEqual(yard.ended, [failing, 1 - failing]);
+      const tracker = new TaskTracker();
+      await assert.rejects(both(tracker, turns, [failing]), { message: `${failing} failed` });
+      assert.deepEqual(tracker.ended, [failing, 1 - failing]);
     });
 
   it("two failures are combined into one error", () =>
-    assert.rejects(both(new Yard(), [1, 9], [0, 1]), { name: "AggregateError", message: "0 failed\n1 failed" }));
+    assert.rejects(both(new TaskTracker(), [1, 9], [0, 1]), { name: "AggregateError", message: "0 failed\n1 failed" }));
 });

@@ -4,14 +4,14 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import {
   type RecordEntry,
-  journalLineOf,
-  longestInJournal,
+  formatJournalLine,
+  maxJournalLineBytes,
   maskedCommand,
   maskedReason,
-  recordLineOf,
+  formatRecordLine,
 } from "../../../providers/remote/record/entries.ts";
-import { readRecord, runEndInWords } from "../../../providers/remote/record/read.ts";
-import { runStory, runTable } from "../../../providers/remote/record/show.ts";
+import { parseRecord, describeRunEnd } from "../../../providers/remote/record/read.ts";
+import { formatRunDetails, runTable } from "../../../providers/remote/record/show.ts";
 
 const at = "2026-11-30T09:51:29.123Z";
 const run = "095129-a1b2c3";
@@ -41,7 +41,7 @@ const commandEnds = (id: number, what: string): RecordEntry => ({
   ...{ outcome: "failed", exit: 3, seconds: 0.5 },
 });
 const runEnds: RecordEntry = { at, run, kind: "run", state: "end", result: "failed", seconds: 60 };
-const read = (...entries: RecordEntry[]) => readRecord(entries.map(recordLineOf));
+const read = (...entries: RecordEntry[]) => parseRecord(entries.map(formatRecordLine));
 const only = (...entries: RecordEntry[]) => read(...entries).runs[0] ?? assert.fail("there is no run");
 
 describe("a line", () => {
@@ -50,7 +50,7 @@ describe("a line", () => {
     fc.assert(
       fc.property(texts, texts, (what, script) => {
         const entry = command(1, what, script);
-        const line = recordLineOf(entry);
+        const line = formatRecordLine(entry);
         assert.match(line, /^[\x20-\x7e]*$/);
         assert.deepEqual(JSON.parse(line), entry);
       }),
@@ -60,8 +60,8 @@ describe("a line", () => {
     fc.assert(
       fc.property(texts, texts, fc.array(fc.string({ minLength: 1, maxLength: 253 }), { maxLength: 40 }), (a, b, c) => {
         for (const entry of [command(1, a, b), { ...begin, leaves: c, stays: c, user: a }]) {
-          const line = journalLineOf(entry);
-          assert.ok(line.length <= longestInJournal, `${line.length}`);
+          const line = formatJournalLine(entry);
+          assert.ok(line.length <= maxJournalLineBytes, `${line.length}`);
           assert.match(line, /^[\x20-\x7e]*$/);
           const { at: when, run: whose, kind, state } = JSON.parse(line) as RecordEntry;
           assert.deepEqual([when, whose, kind, state], [at, run, entry.kind, "begin"]);
@@ -71,9 +71,11 @@ describe("a line", () => {
     );
   });
   it("is unchanged in a journal if it is short enough", () =>
-    assert.equal(journalLineOf(command(1, "x")), recordLineOf(command(1, "x"))));
+    assert.equal(formatJournalLine(command(1, "x")), formatRecordLine(command(1, "x"))));
   it("for a long command keeps the command's start and end in a journal", () => {
-    const kept = JSON.parse(journalLineOf(command(1, "x", `first ${"-".repeat(3000)} last`))) as { command: string };
+    const kept = JSON.parse(formatJournalLine(command(1, "x", `first ${"-".repeat(3000)} last`))) as {
+      command: string;
+    };
     assert.match(kept.command, /^first -+\.\.\..*- last$/);
   });
 });
@@ -117,29 +119,32 @@ describe("parsing the record", () => {
     ["failed, 3 lines missing", [begin, { at, run, kind: "gap", state: "end", missed: 3 }, runEnds], false],
   ];
   for (const [end, entries, isAlive] of table)
-    it(end, () => assert.equal(runEndInWords(only(...entries), isAlive), end));
+    it(end, () => assert.equal(describeRunEnd(only(...entries), isAlive), end));
 
   it("skips and counts partial and foreign lines, and skips unknown kinds from a later version", () => {
     const lines = [
-      recordLineOf(begin).slice(0, 40),
+      formatRecordLine(begin).slice(0, 40),
       "",
       "[]",
       '{"at":1}',
-      recordLineOf(begin),
-      recordLineOf({ ...begin, kind: "dream" } as never),
+      formatRecordLine(begin),
+      formatRecordLine({ ...begin, kind: "dream" } as never),
     ];
-    const { runs, unread } = readRecord(lines);
+    const { runs, unread } = parseRecord(lines);
     assert.deepEqual([runs.length, unread], [1, 3]);
   });
   it("reconstructs a missing begin entry from its end entry, and rejects fields of the wrong type", () => {
     const run = only(stepEnds(1), commandEnds(2, "draining"));
-    assert.match([...runStory(run, false, true)].join("\n"), /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/);
+    assert.match(
+      [...formatRunDetails(run, false, true)].join("\n"),
+      /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/,
+    );
     for (const wrong of [{ seconds: "1" }, { title: {} }])
-      assert.equal(readRecord([recordLineOf({ ...stepEnds(1), ...wrong } as never)]).unread, 1);
+      assert.equal(parseRecord([formatRecordLine({ ...stepEnds(1), ...wrong } as never)]).unread, 1);
   });
   it("finds the leaving hosts in a first line that was shortened for a journal", () => {
     const stays = Array.from({ length: 9 }, (_, n) => `master-${n}.${"x".repeat(100)}.example.com`);
-    const { runs } = readRecord([journalLineOf({ ...begin, stays })]);
+    const { runs } = parseRecord([formatJournalLine({ ...begin, stays })]);
     assert.deepEqual(runs[0]?.begin?.leaves, ["master-3"]);
     assert.equal(runs[0].begin.stays.length, 1);
   });
@@ -147,7 +152,7 @@ describe("parsing the record", () => {
     const other = (entry: RecordEntry): RecordEntry => ({ ...entry, run: "other" });
     const { runs } = read(begin, other(begin), stepBegins(1), other(stepBegins(1)), other(stepEnds(1)));
     assert.deepEqual(
-      runs.map((run) => [run.run, runEndInWords(run, false)]),
+      runs.map((run) => [run.run, describeRunEnd(run, false)]),
       [
         [run, "killed in FlannelNetwork 1/4 on node-1"],
         ["other", "killed between two steps"],
@@ -171,7 +176,7 @@ describe("parsing the record", () => {
       stepEnds(1),
       runEnds,
     );
-    const lines = [...runStory(run, false, true)];
+    const lines = [...formatRunDetails(run, false, true)];
     const text = lines.join("\n");
     for (const wanted of [
       /^09:51:29 {2}left behind {2}1\.3 s {2}FlannelNetwork 1\/4 {2}node-1: edit flannel's file$/m,
@@ -181,6 +186,6 @@ describe("parsing the record", () => {
     ])
       assert.match(text, wanted);
     assert.ok(lines.every((line) => !/[\0-\x1f\x7f-\x9f\u202e]/.test(line)));
-    assert.doesNotMatch([...runStory(run, false, false)].join("\n"), /\$ a/);
+    assert.doesNotMatch([...formatRunDetails(run, false, false)].join("\n"), /\$ a/);
   });
 });

@@ -5,9 +5,9 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, syml
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { deafPort } from "../../../lab/ports.ts";
+import { reserveClosedPort } from "../../../lab/ports.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { readRecord, runEndInWords } from "../../../providers/remote/record/read.ts";
+import { parseRecord, describeRunEnd } from "../../../providers/remote/record/read.ts";
 import { type Recorder, RecordingRun, entrySummary, parseEntries, startRecorder } from "./recorder.ts";
 
 let recorder: Recorder;
@@ -83,7 +83,7 @@ describe("the transcript", () => {
   it("records the outcome of each command", async () => {
     await candidate.begin();
     const host = candidate.host("node-1");
-    const { port, free } = await deafPort();
+    const { port, free } = await reserveClosedPort();
     const silent = new RecordingRun(candidate.archive, { ...recorder.sshd.settings(), port });
     await candidate.step("node-1", "edit", async () => {
       await host.run("exit 3", { what: "a", ...quick, ok: [3] });
@@ -155,7 +155,7 @@ cat >/dev/null`;
         }),
       ),
     );
-    const run = readRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
+    const run = parseRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
     for (const [number, { begin }] of run.steps) {
       const n = begin.title.replace("step ", "");
       const commands = [...run.commands.values()].filter((command) => command.begin.step === number);
@@ -178,7 +178,7 @@ cat >/dev/null`;
     const two = newRun(candidate.archive, "two");
     await two.begin();
     two.record.end();
-    const { runs, unread } = readRecord(two.text().split("\n"));
+    const { runs, unread } = parseRecord(two.text().split("\n"));
     assert.deepEqual([runs.map((run) => run.run), unread], [["095129-a1b2c3", "two"], 1]);
     assert.equal(statSync(candidate.path).mode & 0o777, 0o600);
   });
@@ -220,7 +220,7 @@ describe("a transcript that cannot be written", () => {
     rmSync(candidate.path, { recursive: true });
     writeFileSync(candidate.path, before);
     await candidate.step("node-1", "third", () => Promise.resolve());
-    const [run] = readRecord(candidate.text().split("\n")).runs;
+    const [run] = parseRecord(candidate.text().split("\n")).runs;
     assert.equal(run?.missed, 6);
     assert.match(candidate.text(), /"third"/);
   });
@@ -278,11 +278,11 @@ describe("a host's journal", () => {
     assert.deepEqual(streamed, ["out\n", "err\n"]);
   });
 
-  const flaws: [what: string, logger: string, seen: RegExp][] = [
+  const failures: [what: string, logger: string, seen: RegExp][] = [
     ["that cannot be written", "echo 'socket /dev/log: no such file' >&2; exit 1", /socket \/dev\/log: no such file/],
     ["that takes no end", "exec sleep 60", /logger did not end in time/],
   ];
-  for (const [what, logger, seen] of flaws)
+  for (const [what, logger, seen] of failures)
     it(`${what} causes no failure, is reported once, and is not written to again`, async (context) => {
       const printed: string[] = [];
       context.mock.method(console, "log", (line: string) => printed.push(line));
@@ -328,7 +328,7 @@ describe("a run that is killed", () => {
   };
   it("is recorded locally and on the host, up to the last action that it started", async () => {
     const { child, ended } = await begun();
-    const during = readRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
+    const during = parseRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
     child.kill("SIGKILL");
     assert.equal(await ended, "SIGKILL");
     assert.deepEqual(candidate.lines(), [
@@ -336,7 +336,7 @@ describe("a run that is killed", () => {
       ...["step end first done", "step begin second", "command begin node-1 restarting"],
     ]);
     assert.deepEqual(
-      [runEndInWords(during, true), runEndInWords(during, false)],
+      [describeRunEnd(during, true), describeRunEnd(during, false)],
       ["under way in FlannelNetwork 1/2 on node-1", "killed in FlannelNetwork 1/2 on node-1"],
     );
     assert.deepEqual(journalSummary(), [

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
 import { RunRecord } from "../../../providers/remote/record/run-record.ts";
-import { transcriptIn } from "../../../providers/remote/record/transcript.ts";
+import { transcriptPathIn } from "../../../providers/remote/record/transcript.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
@@ -55,7 +55,7 @@ export class RecordingRun {
     this.connections = new Connections(settings);
   }
   get path(): string {
-    return transcriptIn(this.archive);
+    return transcriptPathIn(this.archive);
   }
   host(name: string) {
     return this.connections.host({ name, address: "127.0.0.1" });

@@ -42,19 +42,19 @@ async function logIn(names = ["m0"], over: Partial<SshSettings> = {}): Promise<n
   }
 }
 
-async function wayOf(settings: SshSettings, own: HostLogIn = {}): Promise<string> {
+async function describeRoute(settings: SshSettings, own: HostLogIn = {}): Promise<string> {
   const route = await new SshRoutes(settings).to({ name: "m0", address: "192.168.55.8", logIn: own });
   return `${route.user}@${route.address}:${route.port} ${route.through?.address ?? "directly"}`;
 }
 
 it("a host's own settings override the common ones, which override ssh's configuration, if that is enabled", async () => {
   putInHome({ ".ssh/config": "Host m0\n HostName 10.99.0.8\n User ops\n Port 2222\n ProxyJump jump\n" });
-  assert.equal(await wayOf({ become: false }), "root@192.168.55.8:22 directly");
-  assert.equal(await wayOf(followed), "ops@10.99.0.8:2222 jump");
+  assert.equal(await describeRoute({ become: false }), "root@192.168.55.8:22 directly");
+  assert.equal(await describeRoute(followed), "ops@10.99.0.8:2222 jump");
   const common = { ...followed, user: "root", port: 22, bastion: { host: "other", user: "x" } };
-  assert.equal(await wayOf(common), "root@10.99.0.8:22 other");
-  assert.equal(await wayOf(common, { user: "own", bastion: false }), "own@10.99.0.8:22 directly");
-  assert.equal(await wayOf(followed, { sshAddress: "10.98.0.8" }), "root@10.98.0.8:22 directly");
+  assert.equal(await describeRoute(common), "root@10.99.0.8:22 other");
+  assert.equal(await describeRoute(common, { user: "own", bastion: false }), "own@10.99.0.8:22 directly");
+  assert.equal(await describeRoute(followed, { sshAddress: "10.98.0.8" }), "root@10.98.0.8:22 directly");
 });
 
 it("host keys are looked up in ~/.ssh/known_hosts by default", async () => {
@@ -64,13 +64,13 @@ it("host keys are looked up in ~/.ssh/known_hosts by default", async () => {
 
 it("options for the address apply if those for the name define no route, and another file can be configured", async () => {
   putInHome({ "ssh.cfg": "Host m0\n User ops\nHost 192.168.55.*\n User other\n ProxyJump jump\n" });
-  assert.equal(await wayOf({ ...followed, config: "./ssh.cfg" }), "ops@192.168.55.8:22 jump");
+  assert.equal(await describeRoute({ ...followed, config: "./ssh.cfg" }), "ops@192.168.55.8:22 jump");
 });
 
 it("options for all hosts override neither those for the name nor those for the address", async () => {
   const particular = "Host m0 jump\n Port 22\n ProxyJump none\nHost 192.168.55.*\n User ops\n";
   putInHome({ ".ssh/config": `${particular}Host *\n User me\n Port 2222\n ProxyJump jump\n` });
-  assert.equal(await wayOf(followed), "ops@192.168.55.8:22 directly");
+  assert.equal(await describeRoute(followed), "ops@192.168.55.8:22 directly");
 });
 
 it("a known_hosts entry without a port is used unless there is one with the port", async () => {
@@ -103,7 +103,7 @@ it("ssh's defaults are not treated as settings, but an explicit User is, even if
   const config = new ClientConfig(true);
   for (const option of ["user", "hostname", "port", "identityfile"]) assert.ok(!(await config.about("m0")).has(option));
   assert.deepEqual((await config.about("m1")).get("user"), [testUser]);
-  assert.equal(await wayOf(followed), "root@192.168.55.8:22 directly");
+  assert.equal(await describeRoute(followed), "root@192.168.55.8:22 directly");
 });
 
 for (const [line, connections] of [

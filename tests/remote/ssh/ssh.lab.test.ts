@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { type TestContext, after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
-import { deafPort } from "../../../lab/ports.ts";
+import { reserveClosedPort } from "../../../lab/ports.ts";
 import { probeMachine } from "../../../providers/cluster/host/collect.ts";
 import type { LogInSettings } from "../../../providers/formats/settings.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
@@ -417,7 +417,7 @@ describe("commands", () => {
   });
 
   test("a refused connection is reported, with nothing done", async () => {
-    const { port, free } = await deafPort();
+    const { port, free } = await reserveClosedPort();
     const error = await failure(connect({ port, knownHosts: sshd.knownHosts("# none") }).host.run("true", quick));
     free();
     assert.match(error.message, /no SSH connection to .*@127\.0\.0\.1:\d+: .*ECONNREFUSED.*nothing was done/);
@@ -692,7 +692,7 @@ test("connects through a bastion, whose host key is verified too", async () => {
       (await failure(connect({ bastion: place, knownHosts: wrong }).host.run("true", quick))).message,
       /host key is not the one/,
     );
-    const { port, free } = await deafPort();
+    const { port, free } = await reserveClosedPort();
     const closed = { ...sshd.settings({ bastion: place, knownHosts: both }), port };
     assert.match(
       (await failure(new Connections(closed).host({ name: "x", address: "127.0.0.1" }).run("true", quick))).message,

@@ -5,8 +5,12 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { askGit, readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
-import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../../providers/cluster/inventory/facts.ts";
+import { addGitFacts, readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
+import {
+  type InventoryFacts,
+  parseInventoryFacts,
+  inventoryProbe,
+} from "../../../providers/cluster/inventory/facts.ts";
 import { commitScript } from "../../../providers/cluster/inventory/git.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import {
@@ -56,18 +60,18 @@ const withCommitSetting = (commit: boolean, wanted = change) => ({
   settings: { ...wanted.settings, inventory: { ...wanted.settings.inventory, commit } },
 });
 /** Collects the facts in the same way as a session. */
-async function lookAtWorkTree(wanted: Change): Promise<World> {
+async function collectWorkTree(wanted: Change): Promise<World> {
   const path = join(tree, "hosts");
   const { stdout } = await thisMachine.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
-  const facts = inventoryFacts(stdout, path);
+  const facts = parseInventoryFacts(stdout, path);
   assert.ok(!("unreachable" in facts));
   const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
-  const probes = { git: (facts: InventoryFacts) => askGit(facts, home), inventoryCopies: readKeptCopies };
+  const probes = { git: (facts: InventoryFacts) => addGitFacts(facts, home), inventoryCopies: readKeptCopies };
   return { ...world, ...(await collectGitStatus({ ...world, inventory }, wanted, probes)) };
 }
 async function planInTree(commit = true, wanted = change): Promise<Step[]> {
   const asked = withCommitSetting(commit, wanted);
-  return planInventory(await lookAtWorkTree(asked), asked);
+  return planInventory(await collectWorkTree(asked), asked);
 }
 async function applySteps(steps: readonly Step[]): Promise<void> {
   const context = { session: { run: "101010-abcdef" }, change } as unknown as StepContext;
@@ -208,8 +212,8 @@ describe("an inventory in a git work tree", () => {
       withStaying(withCommitSetting(true), { ...stayingHosts(change), ...leavingHosts(change) }),
       {},
     );
-    const plans = async (wanted = stays) => ansibleInventory.plan(await lookAtWorkTree(wanted), wanted);
-    const notes = async () => ansibleInventory.notes(await lookAtWorkTree(stays), stays);
+    const plans = async (wanted = stays) => ansibleInventory.plan(await collectWorkTree(wanted), wanted);
+    const notes = async () => ansibleInventory.notes(await collectWorkTree(stays), stays);
     beforeEach(() => {
       put("hosts.before-101009-abcdef.orig", inventoryText(4));
       put("hosts", inventoryText(3));

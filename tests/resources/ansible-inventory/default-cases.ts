@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach } from "node:test";
-import { type AnsibleSurroundings } from "../../../providers/cluster/inventory/collect-default.ts";
+import { type AnsibleContext } from "../../../providers/cluster/inventory/collect-default.ts";
 
 export let cfgFolder: string;
 
@@ -16,7 +16,7 @@ export function useCfgFolder(): void {
   afterEach(() => rmSync(cfgFolder, { recursive: true }));
 }
 
-export const cfgSurroundings = (environment: Record<string, string> = {}): AnsibleSurroundings => ({
+export const cfgSurroundings = (environment: Record<string, string> = {}): AnsibleContext => ({
   environment: Object.fromEntries(
     Object.entries(environment).map(([key, value]) => [key, value.replace("@", cfgFolder)]),
   ),

@@ -21,7 +21,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import {
   type InventoryFacts,
-  inventoryFacts,
+  parseInventoryFacts,
   inventoryFiles,
   inventoryProbe,
   keptCopiesProbe,
@@ -39,7 +39,7 @@ import { messageOf } from "../../../providers/formats/text/refusal.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
+import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { inventoryText, removalPlanOf } from "../../support/world.ts";
@@ -58,21 +58,21 @@ const put = (name: string, text: string, mode = 0o644): string => {
   chmodSync(path, mode);
   return path;
 };
-async function lookAtInventory(path = folder, words = "") {
+async function collectTestInventory(path = folder, words = "") {
   const { stdout } = await thisMachine.run(inventoryProbe(path, words), {
     what: "looking",
     deadline: 60,
     limit: 2 ** 26,
   });
-  return inventoryFacts(stdout, path);
+  return parseInventoryFacts(stdout, path);
 }
 async function readableInventory(path = folder, words = ""): Promise<InventoryFacts> {
-  const facts = await lookAtInventory(path, words);
+  const facts = await collectTestInventory(path, words);
   assert.ok(!("unreachable" in facts), JSON.stringify(facts));
   return facts;
 }
 /** The files that openshift-ansible's playbooks ignore in an inventory folder. */
-const asPlaybooks = { ANSIBLE_INVENTORY_IGNORE: "secrets.py,.pyc,.cfg,.crt,.ini" };
+const playbookEnvironment = { ANSIBLE_INVENTORY_IGNORE: "secrets.py,.pyc,.cfg,.crt,.ini" };
 /** Returns the hosts that Ansible lists, sorted. */
 function hostsListedByAnsible(path: string, environment: Readonly<Record<string, string>> = {}): string[] {
   const output = execFileSync("ansible", ["-i", path, "all", "--list-hosts"], {
@@ -124,7 +124,7 @@ describe("finding an inventory", () => {
     assert.deepEqual(namesOf(facts.notRead ?? []), ["a.cfg", "a.ini", "a.pyc"]);
     const hosts = (count: number): string[] => Array.from({ length: count }, (_, at) => `h${at}`).toSorted();
     assert.deepEqual(hostsListedByAnsible(folder), hosts(read.length));
-    assert.deepEqual(hostsListedByAnsible(folder, asPlaybooks), hosts(read.length + strays.length));
+    assert.deepEqual(hostsListedByAnsible(folder, playbookEnvironment), hosts(read.length + strays.length));
   });
 
   const refused: [what: string, make: () => string, why: RegExp][] = [
@@ -183,7 +183,7 @@ describe("finding an inventory", () => {
   ];
   for (const [what, make, why] of refused)
     it(`refused: ${what}`, async () => {
-      const facts = await lookAtInventory(make());
+      const facts = await collectTestInventory(make());
       assert.ok("unreachable" in facts, JSON.stringify(Object.keys(facts)));
       assert.match(facts.unreachable, why);
     });
@@ -289,7 +289,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     put("hosts", masters(4));
     put("more.txt", "[nodes]\nmaster-3.example.com\nnode-0.example.com\n");
     put("site.retry", "master-3.example.com\nmaster-0.example.com\n");
-    assert.ok(hostsListedByAnsible(folder, asPlaybooks).includes("master-3.example.com"));
+    assert.ok(hostsListedByAnsible(folder, playbookEnvironment).includes("master-3.example.com"));
     const steps = await plan();
     assert.deepEqual(
       steps.map(({ title }) => title.replace(`${folder}/`, "").replace(/:.*/, "")),
@@ -302,7 +302,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     await carryOut();
     assert.equal(readFileSync(join(folder, "more.txt"), "utf8"), "[nodes]\nnode-0.example.com\n");
     assert.deepEqual(
-      hostsListedByAnsible(folder, asPlaybooks),
+      hostsListedByAnsible(folder, playbookEnvironment),
       [0, 1, 2].map((n) => `master-${n}.example.com`).concat("node-0.example.com"),
     );
     assert.deepEqual(await plan(), []);
@@ -327,7 +327,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     execFileSync("sh", ["-c", command]);
     assert.equal(readFileSync(join(folder, "hosts.bak.cfg"), "utf8"), `${masters(4)}master-9.example.com\n`);
     await carryOut();
-    assert.ok(!hostsListedByAnsible(folder, asPlaybooks).some((name) => /master-[39]/.test(name)));
+    assert.ok(!hostsListedByAnsible(folder, playbookEnvironment).some((name) => /master-[39]/.test(name)));
   });
 
   it("several backup files are moved by one command", async () => {
@@ -356,7 +356,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     writeFileSync(readme, "master-3.example.com\nand some words\n");
     await assert.rejects(plan(), /README\.md too/);
     put("hosts", masters(3));
-    assert.ok(hostsListedByAnsible(folder, asPlaybooks).includes("master-3.example.com"));
+    assert.ok(hostsListedByAnsible(folder, playbookEnvironment).includes("master-3.example.com"));
   });
 
   it("two edits in one run keep two copies, which Ansible ignores", async () => {
@@ -374,7 +374,7 @@ describe("host variables next to an inventory", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const words = hostPatterns("master-3.example.com", "192.168.55.21").whole;
   const inventory = { ...change.settings.inventory, moveHostVars: true };
-  const asked = { ...change, settings: { ...change.settings, inventory } };
+  const checkWithAnsible = { ...change, settings: { ...change.settings, inventory } };
 
   it("are found next to a file and in a folder, without collecting their values", async () => {
     const path = put("hosts", "master-3.example.com\n");
@@ -406,10 +406,10 @@ describe("host variables next to an inventory", () => {
       put("host_vars/master-3.example.com/main.yml", "canary: 1\n");
       put("host_vars/alias.yml", "canary: 2\n", 0o600);
       put("host_vars/m1", "other: 3\n");
-      const steps = planInventory({ ...world, inventory: await readableInventory(path, words) }, asked);
+      const steps = planInventory({ ...world, inventory: await readableInventory(path, words) }, checkWithAnsible);
       const [step] = steps;
       assert.ok(step?.do === "move-host-vars");
-      const context = { session: { run: "101010-abcdef" }, change: asked } as unknown as StepContext;
+      const context = { session: { run: "101010-abcdef" }, change: checkWithAnsible } as unknown as StepContext;
       for (let n = 0; n < 2; n += 1) await moveHostVars(context, step);
       const at = join(folder, "host_vars");
       assert.deepEqual(readdirSync(at).toSorted(), ["m1", "retired-101010-abcdef"]);
@@ -428,7 +428,9 @@ describe("host variables next to an inventory", () => {
       await assert.rejects(moveHostVars(context, step), /is there already/);
       assert.equal(readFileSync(join(at, "alias.yml"), "utf8"), "canary: 4\n");
       assert.deepEqual(
-        planInventory({ ...world, inventory: await readableInventory(path, words) }, asked).map((step) => step.do),
+        planInventory({ ...world, inventory: await readableInventory(path, words) }, checkWithAnsible).map(
+          (step) => step.do,
+        ),
         ["move-host-vars", "edit-inventory"],
       );
     },
@@ -437,8 +439,8 @@ describe("host variables next to an inventory", () => {
 
 describe("checking an edit with ansible-inventory", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const asked = async (path: string, machine: ScriptRunner = thisMachine) =>
-    (await askAnsibleOn(machine, { ...world, inventory: await readableInventory(path) }, change)).ansible;
+  const checkWithAnsible = async (path: string, machine: ScriptRunner = thisMachine) =>
+    (await checkEditsWithAnsible(machine, { ...world, inventory: await readableInventory(path) }, change)).ansible;
   /** Returns a runner for this machine that uses a fake ansible-inventory. */
   const withProgram = (text: string): ScriptRunner => {
     const bin = dirname(put("bin/ansible-inventory", `#!/bin/sh\n${text}\n`, 0o755));
@@ -449,7 +451,7 @@ describe("checking an edit with ansible-inventory", () => {
   };
 
   it("confirms the edit of a file, and of a folder with every format", { skip: withoutAnsible }, async () => {
-    assert.deepEqual(await asked(put("hosts", inventoryText(4))), { agrees: true });
+    assert.deepEqual(await checkWithAnsible(put("hosts", inventoryText(4))), { agrees: true });
     const texts = {
       "d/01 masters":
         "[masters]\nmaster-[0:3].example.com openshift_x='{\"a\": 1}'\n[new_nodes]\n[lb]\nmaster-3.example.com\n",
@@ -457,13 +459,13 @@ describe("checking an edit with ansible-inventory", () => {
       "d/sub/03": "[OSEv3:children]\nmasters\netcd\n[OSEv3:vars]\nx=Grüße\n",
     };
     for (const [name, text] of Object.entries(texts)) put(name, text, 0o755);
-    assert.deepEqual(await asked(join(folder, "d")), { agrees: true });
+    assert.deepEqual(await checkWithAnsible(join(folder, "d")), { agrees: true });
     assert.deepEqual(readdirSync(join(folder, "d")).toSorted(), ["01 masters", "02.yml", "sub"]);
   });
 
   it("is skipped if there is nothing to edit", async () => {
     const path = put("hosts", inventoryText(3));
-    assert.equal(await asked(path), undefined);
+    assert.equal(await checkWithAnsible(path), undefined);
   });
 
   const answers: [what: string, program: string, says: object][] = [
@@ -494,10 +496,10 @@ describe("checking an edit with ansible-inventory", () => {
       { difference: "m1 would have another value of k" },
     ],
   ];
-  for (const [what, program, says] of answers)
+  for (const [what, program, expected] of answers)
     it(`reports if ansible-inventory ${what}`, async () => {
       const path = put("hosts", inventoryText(4));
-      assert.deepEqual(await asked(path, withProgram(program)), says);
+      assert.deepEqual(await checkWithAnsible(path, withProgram(program)), expected);
     });
 
   it("a difference causes a refusal, also in Preflight, and a check that could not run causes a note", async () => {
@@ -530,7 +532,7 @@ describe("checking an edit with ansible-inventory", () => {
         former: [former(path, text)],
       }));
       const inventory = { texts: new InventoryTexts(files) };
-      return (await askAnsibleOn(machine, { ...world, inventory }, stays)).ansible;
+      return (await checkEditsWithAnsible(machine, { ...world, inventory }, stays)).ansible;
     };
     const yaml = (lines: readonly string[]) =>
       `masters:\n  hosts:\n${lines.map((line) => `    ${line}\n`).join("")}etcd:\n  hosts:\n    master-3.example.com:\n`;
@@ -561,8 +563,8 @@ describe("checking an edit with ansible-inventory", () => {
     ];
     for (const [what, program, difference] of differences)
       it(`reports that ${what}`, async () => {
-        const says = await back(put("hosts", inventoryText(3)), inventoryText(4), withProgram(program));
-        assert.deepEqual(says, { difference, back: ["master-3.example.com"] });
+        const expected = await back(put("hosts", inventoryText(3)), inventoryText(4), withProgram(program));
+        assert.deepEqual(expected, { difference, back: ["master-3.example.com"] });
       });
   });
 
@@ -575,7 +577,7 @@ describe("checking an edit with ansible-inventory", () => {
       ...thisMachine,
       ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}`}\n${script}`, options),
     };
-    assert.deepEqual(await asked(path, bare), { unanswered: "it is not installed there" });
+    assert.deepEqual(await checkWithAnsible(path, bare), { unanswered: "it is not installed there" });
   });
 });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
+import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { inventoryText } from "../../support/world.ts";
 import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
 
@@ -18,7 +18,7 @@ describe("a node that keeps its etcd member", () => {
     };
     const known = new Map<string, string>();
     const agrees = async (text: string) =>
-      "agrees" in ((await askAnsibleOn(machine, worldWithInventory(text), change, known)).ansible ?? {});
+      "agrees" in ((await checkEditsWithAnsible(machine, worldWithInventory(text), change, known)).ansible ?? {});
     const text = inventoryText(3) + etcd;
     assert.deepEqual([await agrees(text), await agrees(text), await agrees(text), questions], [false, true, true, 2]);
     assert.deepEqual([await agrees(text.replace("[etcd]", "\n[etcd]")), questions], [true, 3]);
@@ -27,7 +27,7 @@ describe("a node that keeps its etcd member", () => {
   it("ansible-inventory confirms the edit, unless a different edit is expected", async () => {
     const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
     for (const seen of [worldWithInventory(inventoryText(3) + etcd), worldWithInventory(yaml, {}, "/h.yml")])
-      assert.deepEqual(await askAnsibleOn(thisMachine, seen, change), { ansible: { agrees: true } });
+      assert.deepEqual(await checkEditsWithAnsible(thisMachine, seen, change), { ansible: { agrees: true } });
     const answerTo = async (from: string, to: string) => {
       const machine: typeof thisMachine = {
         ...thisMachine,
@@ -37,7 +37,7 @@ describe("a node that keeps its etcd member", () => {
           return thisMachine.ask(script, { ...options, stdin });
         },
       };
-      return (await askAnsibleOn(machine, worldWithInventory(yaml, {}, "/h.yml"), change)).ansible;
+      return (await checkEditsWithAnsible(machine, worldWithInventory(yaml, {}, "/h.yml"), change)).ansible;
     };
     assert.deepEqual(await answerTo("node-0", "node-1"), {
       difference: "node-0.example.com would leave the group etcd",

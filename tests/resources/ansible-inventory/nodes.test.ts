@@ -7,7 +7,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostAddresses } from "../../../providers/formats/facts.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { largeInventory } from "../../formats/inventory/large.ts";
-import { effort } from "../../support/effort.ts";
+import { cpuMilliseconds } from "../../support/effort.ts";
 import { fileFactsOf, inventoryOfFile, inventoryText, master, mastersOf, removalPlanOf } from "../../support/world.ts";
 import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
 
@@ -102,7 +102,7 @@ describe("many nodes", () => {
   // The limit is several times the usual duration. Searching the whole inventory for each node would far exceed it.
   it("400 of 10,000 nodes are planned and checked quickly", () => {
     const [{ text }, change] = [largeInventory(10_000), retiringNodes(every25th(400))];
-    const took = effort(2500, () => {
+    const took = cpuMilliseconds(2500, () => {
       const seen = worldWithInventory(text, { hostVars });
       assert.equal(textAfter(planInventory(seen, change))?.split("\n").length, text.split("\n").length - 400);
       notesOf(seen, change);

@@ -1,7 +1,7 @@
 /** Tests removals and returns in the same plan, and the `[etcd]` group for a returning master. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AnsibleAnswer, AnsibleCheck } from "../../../providers/cluster/inventory/ansible-check.ts";
+import type { AnsibleVerdict, AnsibleCheck } from "../../../providers/cluster/inventory/ansible-check.ts";
 import type { InventoryFileFacts } from "../../../providers/cluster/inventory/facts.ts";
 import { withReturning, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
@@ -13,7 +13,7 @@ import { filterKeys } from "../../../providers/formats/collections.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import type { Role } from "../../../providers/formats/roles.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect.ts";
+import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
@@ -61,11 +61,14 @@ describe("a node leaves while a master is missing", () => {
     assert.deepEqual(written(ansibleInventory.plan(state, retiring)), [wanted]);
   });
 
-  async function askedWith(...answers: readonly AnsibleAnswer[]) {
+  async function askedWith(...answers: readonly AnsibleVerdict[]) {
     const checks: AnsibleCheck[] = [];
-    const ansible = (_machine: unknown, check: AnsibleCheck): Promise<AnsibleAnswer> =>
+    const ansible = (_machine: unknown, check: AnsibleCheck): Promise<AnsibleVerdict> =>
       Promise.resolve(answers[checks.push(check) - 1] ?? { agrees: true });
-    const asked: World = { ...state, ...(await askAnsibleOn(thisMachine, state, retiring, new Map(), { ansible })) };
+    const asked: World = {
+      ...state,
+      ...(await checkEditsWithAnsible(thisMachine, state, retiring, new Map(), { ansible })),
+    };
     return { checks, asked };
   }
 

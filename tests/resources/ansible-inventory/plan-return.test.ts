@@ -24,7 +24,7 @@ const keptCopyOf = (text: string, name = "hosts") => fileFactsOf(`/srv/${name}.b
 
 const { world, change: removing } = removalPlanOf(4, [3]);
 const change: Change = withLeaving(removing, {});
-const seen = (text: string, former: readonly string[]): World => ({
+const worldWithCopies = (text: string, former: readonly string[]): World => ({
   ...world,
   inventory: inventoryOfFile("/srv/hosts", text, { former: former.map((name) => keptCopyOf(name)) }),
 });
@@ -33,7 +33,7 @@ const texts = (steps: readonly Step[]) =>
 
 describe("a working master that is missing from the inventory", () => {
   it("is restored at its old position, after which nothing more is planned", () => {
-    const state = seen(without1, [before]);
+    const state = worldWithCopies(without1, [before]);
     const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", before]]);
     assert.match(
@@ -70,7 +70,7 @@ describe("a working master that is missing from the inventory", () => {
 
   it("is restored in the same edit as a second missing master", () => {
     const both = `[masters]\n${m(0)} a=0\n${m(1)}\n${m(2)}\n`;
-    const state = seen(`[masters]\n${m(2)}\n`, [both]);
+    const state = worldWithCopies(`[masters]\n${m(2)}\n`, [both]);
     const steps = planInventoryReturn(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", both]]);
     assert.match(steps[0]?.title ?? "", /put master-0\.example\.com, master-1\.example\.com back, which work and are/);
@@ -79,7 +79,7 @@ describe("a working master that is missing from the inventory", () => {
   });
 
   it("is restored even if another master cannot be", () => {
-    const state = seen(`[masters]\n${m(2)}\n`, [`[masters]\n${m(1)} k=v\n${m(2)}\n`]);
+    const state = worldWithCopies(`[masters]\n${m(2)}\n`, [`[masters]\n${m(1)} k=v\n${m(2)}\n`]);
     assert.deepEqual(texts(planInventoryReturn(state, change)), [["/srv/hosts", `[masters]\n${m(1)} k=v\n${m(2)}\n`]]);
     assert.match(ansibleInventory.notes(state, change).join(), /^master-0\.example\.com works .* no kept copy has it/);
   });
@@ -145,16 +145,16 @@ describe("a working master that is missing from the inventory", () => {
   });
 
   it("is restored by the same edit that removes a leaving host", () => {
-    const state = seen(`${without1}[lb]\n${m(3)}\n`, [before]);
+    const state = worldWithCopies(`${without1}[lb]\n${m(3)}\n`, [before]);
     const steps = ansibleInventory.plan(state, removing);
     assert.deepEqual(texts(steps), [["/srv/hosts", `${before}[lb]\n`]]);
     assert.match(steps[0]?.title ?? "", /: take master-3\S+ out of every group; put master-1\S+ back/);
     assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), removing), []);
   });
 
-  const gone = seen(without1, [before]);
+  const gone = worldWithCopies(without1, [before]);
   const none: [what: string, world: World, told: RegExp | undefined][] = [
-    ["one that is there", seen(before, [before]), undefined],
+    ["one that is there", worldWithCopies(before, [before]), undefined],
     ["one that cannot be reached", unreachable(gone, m(1)), undefined],
     [
       "a master whose API is not ready",
@@ -164,12 +164,12 @@ describe("a working master that is missing from the inventory", () => {
     ["a master whose etcd cannot be queried", withMaster(gone, m(1), { etcd: undefined }), undefined],
     [
       "a master that no copy lists",
-      seen(without1, [without1]),
+      worldWithCopies(without1, [without1]),
       /works and is not in \[masters\] .*, and no kept copy has it/,
     ],
     [
       "a master whose section is gone",
-      seen(`[masters]\n${m(0)}\n${m(2)}\n`, [before]),
+      worldWithCopies(`[masters]\n${m(0)}\n${m(2)}\n`, [before]),
       /\[etcd\] is no longer in the inventory/,
     ],
     [
@@ -177,7 +177,7 @@ describe("a working master that is missing from the inventory", () => {
       inYaml(yaml([m0, m2]).replaceAll("  ", "   "), yaml([m0, m1, m2])),
       /is now indented otherwise, so .*; put it back by hand, where the former file has it: masters \(line 4\)$/,
     ],
-    ["a master in an inventory that cannot be parsed", seen("[masters\n", [before]), undefined],
+    ["a master in an inventory that cannot be parsed", worldWithCopies("[masters\n", [before]), undefined],
     ["a master in an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],
   ];
   for (const [what, state, expected] of none)

@@ -20,7 +20,7 @@ import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
 import {
   type InventoryFacts,
-  inventoryFacts,
+  parseInventoryFacts,
   inventoryFiles,
   inventoryProbe,
 } from "../../../providers/cluster/inventory/facts.ts";
@@ -33,7 +33,7 @@ import { asMasters } from "../../../providers/formats/roles.ts";
 import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { askAnsibleOn, collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
+import { checkEditsWithAnsible, collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
@@ -87,7 +87,7 @@ beforeEach(() => {
 
 const { world, change: removing } = removalPlanOf(4, [3]);
 /** Returns the Change with the remote inventory in its settings. */
-const changeThere = (change: Change, over: object = {}): Change => ({
+const remoteChange = (change: Change, over: object = {}): Change => ({
   ...change,
   settings: {
     ...change.settings,
@@ -97,17 +97,19 @@ const changeThere = (change: Change, over: object = {}): Change => ({
 });
 
 /** Collects the facts in the same way as a session. */
-async function seen(change: Change): Promise<InventoryFacts> {
+async function collectRemote(change: Change): Promise<InventoryFacts> {
   const words = hostPatterns("master-3.example.com", "192.168.55.21").whole;
   const asked = { what: "reading the inventory", deadline: 60, limit: 2 ** 26 };
-  const facts = await queryHost(host, inventoryProbe(path, words), asked, (stdout) => inventoryFacts(stdout, path));
+  const facts = await queryHost(host, inventoryProbe(path, words), asked, (stdout) =>
+    parseInventoryFacts(stdout, path),
+  );
   assert.ok(!("unreachable" in facts), JSON.stringify(facts));
   return missingMasters(facts, change).length > 0 ? readKeptCopies(host, facts) : facts;
 }
-const worldOf = async (change: Change) => ({ ...world, inventory: await seen(change) });
-const planThere = async (change: Change): Promise<Step[]> => ansibleInventory.plan(await worldOf(change), change);
+const worldOf = async (change: Change) => ({ ...world, inventory: await collectRemote(change) });
+const planRemote = async (change: Change): Promise<Step[]> => ansibleInventory.plan(await worldOf(change), change);
 
-async function applyThere(steps: readonly Step[], change: Change, run: string): Promise<void> {
+async function applyRemote(steps: readonly Step[], change: Change, run: string): Promise<void> {
   const session = { run, host: (name: string, address: string) => connections.host({ name, address }) };
   const context = { session, change } as unknown as StepContext;
   for (const step of steps)
@@ -120,7 +122,7 @@ const testRunName = (n: number): string => `10101${n}-abcdef`;
 
 describe("an inventory folder on another host", () => {
   it("is read on that host through its link, with the neighbouring files but without variable values", async () => {
-    const facts = await seen(changeThere(removing));
+    const facts = await collectRemote(remoteChange(removing));
     assert.deepEqual(
       inventoryFiles(facts).map((file) => [file.path, file.real]),
       ["01-masters", "02-etcd.yml", "sub/nodes", "zz-groups"].map((name) => [join(path, name), join(folder, name)]),
@@ -131,30 +133,30 @@ describe("an inventory folder on another host", () => {
     );
     assert.deepEqual(facts.named, [{ path: join(path, "group_vars/OSEv3.yml"), lines: [2] }]);
     assert.doesNotMatch(JSON.stringify([facts.hostVars, facts.named]), /canary/);
-    const { notes } = judge({ ...world, inventory: facts }, changeThere(removing), mastersOf(4));
+    const { notes } = judge({ ...world, inventory: facts }, remoteChange(removing), mastersOf(4));
     assert.match(
       notes.join("\n"),
       /^admin\.example\.com: .*group_vars\/OSEv3\.yml names a host that leaves \(line 2\)/m,
     );
     // The git status is only collected for a local inventory.
     assert.deepEqual(
-      await collectGitStatus({ ...world, inventory: facts }, changeThere(removing), sshDriver.probes),
+      await collectGitStatus({ ...world, inventory: facts }, remoteChange(removing), sshDriver.probes),
       {},
     );
   });
 
   it("edits preserve owner, mode and link, limit the number of copies, and are safe to repeat", async () => {
-    const change = changeThere(removing);
+    const change = remoteChange(removing);
     const before = statSync(join(folder, "01-masters"));
     for (let n = 0; n < 4; n += 1) {
       put("01-masters", mastersIni(4), 0o640);
       if (isRoot) chownSync(join(folder, "01-masters"), 1, 2);
       put("02-etcd.yml", etcdYaml([0, 1, 2, 3]), 0o600);
       put("sub/nodes", "[nodes]\nmaster-3.example.com\nnode-0.example.com\n");
-      const steps = await planThere(change);
+      const steps = await planRemote(change);
       assert.deepEqual(kindsAndHosts(steps), Array(3).fill(["edit-inventory", admin.name]));
-      await applyThere(steps, change, testRunName(n));
-      assert.deepEqual(await planThere(change), []);
+      await applyRemote(steps, change, testRunName(n));
+      assert.deepEqual(await planRemote(change), []);
     }
     assert.deepEqual(
       [get("01-masters"), get("02-etcd.yml"), get("sub/nodes")],
@@ -177,18 +179,18 @@ describe("an inventory folder on another host", () => {
   });
 
   it("a file that changed meanwhile is not written", async () => {
-    const change = changeThere(removing);
-    const steps = await planThere(change);
+    const change = remoteChange(removing);
+    const steps = await planRemote(change);
     put("01-masters", `${mastersIni(4)}# mine\n`);
-    await assert.rejects(applyThere(steps, change, testRunName(1)), /admin\.example\.com.*changed since it was read/s);
+    await assert.rejects(applyRemote(steps, change, testRunName(1)), /admin\.example\.com.*changed since it was read/s);
     assert.equal(get("01-masters"), `${mastersIni(4)}# mine\n`);
   });
 
   it("the leaving host's variables are moved aside on that host", async () => {
-    const change = changeThere(removing, { moveHostVars: true });
-    const steps = await planThere(change);
+    const change = remoteChange(removing, { moveHostVars: true });
+    const steps = await planRemote(change);
     assert.deepEqual(kindsAndHosts(steps)[0], ["move-host-vars", admin.name]);
-    for (let n = 0; n < 2; n += 1) await applyThere(steps.slice(0, 1), change, testRunName(1));
+    for (let n = 0; n < 2; n += 1) await applyRemote(steps.slice(0, 1), change, testRunName(1));
     const aside = join(folder, "host_vars", `retired-${testRunName(1)}`);
     assert.deepEqual(readdirSync(join(folder, "host_vars")), ["master-0.example.com.yml", `retired-${testRunName(1)}`]);
     assert.equal(readFileSync(join(aside, "master-3.example.com/main.yml"), "utf8"), "password: canary\n");
@@ -197,27 +199,27 @@ describe("an inventory folder on another host", () => {
   });
 
   it("Ansible runs on that host to check a removal and a return", { skip: withoutAnsible }, async () => {
-    const change = changeThere(removing);
-    assert.deepEqual((await askAnsibleOn(host, await worldOf(change), change)).ansible, { agrees: true });
-    await applyThere(await planThere(change), change, testRunName(1));
+    const change = remoteChange(removing);
+    assert.deepEqual((await checkEditsWithAnsible(host, await worldOf(change), change)).ansible, { agrees: true });
+    await applyRemote(await planRemote(change), change, testRunName(1));
     const stays: Change = withLeaving(withStaying(change, asMasters(mastersOf(4))), {});
-    assert.deepEqual((await askAnsibleOn(host, await worldOf(stays), stays)).ansible, {
+    assert.deepEqual((await checkEditsWithAnsible(host, await worldOf(stays), stays)).ansible, {
       agrees: true,
       back: ["master-3.example.com"],
     });
   });
 
   it("a missing master is restored byte for byte in every file, from the copies on that host", async () => {
-    const change = changeThere(removing);
-    await applyThere(await planThere(change), change, testRunName(1));
+    const change = remoteChange(removing);
+    await applyRemote(await planRemote(change), change, testRunName(1));
     const stays: Change = withLeaving(withStaying(change, asMasters(mastersOf(4))), {});
-    const steps = await planThere(stays);
+    const steps = await planRemote(stays);
     assert.deepEqual(kindsAndHosts(steps), Array(3).fill(["edit-inventory", admin.name]));
-    await applyThere(steps, stays, testRunName(2));
+    await applyRemote(steps, stays, testRunName(2));
     assert.deepEqual(
       [get("01-masters"), get("02-etcd.yml"), get("sub/nodes")],
       [mastersIni(4), etcdYaml([0, 1, 2, 3]), "[nodes]\nmaster-3.example.com\nnode-0.example.com\n"],
     );
-    assert.deepEqual(await planThere(stays), []);
+    assert.deepEqual(await planRemote(stays), []);
   });
 });

@@ -5,8 +5,12 @@ import { chmodSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { it } from "node:test";
 import { hostsOfInventory } from "../../../commands/init/hosts.ts";
-import { askForInventory } from "../../../providers/cluster/inventory/collect.ts";
-import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../../providers/cluster/inventory/facts.ts";
+import { probeInventory } from "../../../providers/cluster/inventory/collect.ts";
+import {
+  type InventoryFacts,
+  parseInventoryFacts,
+  inventoryProbe,
+} from "../../../providers/cluster/inventory/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { type Unreachable, isReachable } from "../../../providers/formats/facts.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
@@ -22,14 +26,14 @@ const needsAnsible = { skip: withoutAnsible };
 
 const readable = (facts: InventoryFacts | Unreachable) => (isReachable(facts) ? facts : assert.fail(facts.unreachable));
 const withAnsible = async (path = "hosts", like?: InventoryFacts) =>
-  readable(await askForInventory(thisMachine, resolve(path), "master-3", like?.texts));
+  readable(await probeInventory(thisMachine, resolve(path), "master-3", like?.texts));
 async function fromFiles(path = "hosts"): Promise<InventoryFacts> {
   const { stdout } = await thisMachine.ask(inventoryProbe(resolve(path)), {
     what: "looking",
     deadline: 120,
     limit: 2 ** 26,
   });
-  return readable(inventoryFacts(stdout, resolve(path)));
+  return readable(parseInventoryFacts(stdout, resolve(path)));
 }
 const hostsIn = ({ texts }: InventoryFacts) => hostsOfInventory(texts.read());
 

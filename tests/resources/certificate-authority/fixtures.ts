@@ -95,7 +95,7 @@ keyUsage               = digitalSignature,keyEncipherment
 subjectKeyIdentifier   = hash`;
 
 /** Creates the key and the certificate of a CA. */
-export function authorityIn(folder: string, subject: string): void {
+export function createCaIn(folder: string, subject: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const [key, certificate] = [join(folder, "ca.key"), join(folder, "ca.crt")];
   openssl(
@@ -147,7 +147,7 @@ export const treeDigest = (folder: string): string =>
 export const fileDigest = (path: string): string => createHash("sha256").update(readFileSync(path)).digest("hex");
 
 /** Lists the type, mode, owner and content of everything below a folder, by name. */
-export function inventoryOf(folder: string): Record<string, string> {
+export function describeFileTree(folder: string): Record<string, string> {
   const names = readdirSync(folder, { recursive: true, encoding: "latin1" }).toSorted();
   return Object.fromEntries(
     names.map((name) => {

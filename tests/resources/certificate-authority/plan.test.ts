@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { authorityNotes, findCaHolders, keeperOf } from "../../../providers/actions/ca-holders.ts";
+import { caDriftNotes, findCaHolders, currentCaHolder } from "../../../providers/actions/ca-holders.ts";
 import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { signerFolders } from "../../../providers/cluster/paths.ts";
@@ -9,10 +9,10 @@ import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
-import { planAuthority } from "../../../providers/resources/certificate-authority/plan.ts";
+import { planCaHandOvers } from "../../../providers/resources/certificate-authority/plan.ts";
 import {
-  archivedAuthorityOf,
-  authorityFactsAt,
+  archivedCaOf,
+  caFactsAt,
   changeWithout,
   healthyWorld,
   inventoryOfFile,
@@ -20,7 +20,7 @@ import {
   master,
   removalPlanOf,
   sha256OfText,
-  swap,
+  replaceOrThrow,
   unreachable,
   withMaster,
   worldAfter,
@@ -34,8 +34,8 @@ const [serial, etcdSerialPath, slip] = [
 ] as const;
 const fourth = removalPlanOf(4, [0]);
 /** Formats each step as `authority serial source>target`. A source is a master's number or an archive's day. */
-const stepsInBrief = (world: World, change: Change): string[] =>
-  planAuthority(world, change).map((step) => {
+const summarizeHandOvers = (world: World, change: Change): string[] =>
+  planCaHandOvers(world, change).map((step) => {
     assert.ok(step.do === "hand-over");
     return `${step.authority} ${step.serial} ${sourceOf(step)}>${numberIn(step.host)}`;
   });
@@ -45,7 +45,7 @@ const sourceOf = ({ from }: HandOverOrder): string => {
 };
 const numberIn = (host: string): string => /\d/.exec(host)?.[0] ?? "";
 /** Sets the CAs that each master holds, by the master's number. Masters that are not listed hold none. */
-function holding(world: World, held: Readonly<Record<number, MasterFacts["authority"]>>): World {
+function withCaHolders(world: World, held: Readonly<Record<number, MasterFacts["authority"]>>): World {
   return Object.keys(world.hosts).reduce(
     (state, name) =>
       "unreachable" in (state.hosts[name] ?? {})
@@ -54,7 +54,8 @@ function holding(world: World, held: Readonly<Record<number, MasterFacts["author
     world,
   );
 }
-const settled = (world: World, change: Change): World => planAuthority(world, change).reduce(worldAfter, world);
+const worldAfterPlan = (world: World, change: Change): World =>
+  planCaHandOvers(world, change).reduce(worldAfter, world);
 const withInventory = (world: World, edit: (text: string) => string): World => ({
   ...world,
   inventory: inventoryOfFile("/srv/stack/hosts", edit(inventoryText(4))),
@@ -65,13 +66,17 @@ const withArchives = (world: World, n: number, ...archives: ArchivedCa[]): World
 });
 /** Reorders the [etcd] group. */
 const etcdGroup = (numbers: readonly number[]) => (text: string) =>
-  swap(text, "[etcd]\nmaster-[0:3].example.com\n", `[etcd]\n${numbers.map((n) => `${master(n)}\n`).join("")}`);
+  replaceOrThrow(
+    text,
+    "[etcd]\nmaster-[0:3].example.com\n",
+    `[etcd]\n${numbers.map((n) => `${master(n)}\n`).join("")}`,
+  );
 
 describe("the first master leaves", () => {
   const { world, change } = fourth;
-  const steps = planAuthority(world, change);
+  const steps = planCaHandOvers(world, change);
   it("the serial goes to all remaining masters, the successor first, and etcd's CA goes to the successor", () =>
-    assert.deepEqual(stepsInBrief(world, change), [
+    assert.deepEqual(summarizeHandOvers(world, change), [
       "openshift 1F 0>1",
       "openshift 1F 0>2",
       "openshift 1F 0>3",
@@ -98,24 +103,27 @@ describe("the first master leaves", () => {
     );
   });
   it("after the steps, the plan is empty and the successor holds both CAs", () => {
-    const done = settled(world, change);
-    assert.deepEqual(stepsInBrief(done, change), []);
-    assert.deepEqual([keeperOf(done, change, "openshift"), keeperOf(done, change, "etcd")], [master(1), master(1)]);
+    const done = worldAfterPlan(world, change);
+    assert.deepEqual(summarizeHandOvers(done, change), []);
+    assert.deepEqual(
+      [currentCaHolder(done, change, "openshift"), currentCaHolder(done, change, "etcd")],
+      [master(1), master(1)],
+    );
   });
   it("after a kill at any step, the next run does the remaining steps", () => {
     for (const n of steps.keys()) {
       const killed = steps.slice(0, n).reduce(worldAfter, world);
-      assert.equal(stepsInBrief(killed, change).length, steps.length - n);
-      assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
+      assert.equal(summarizeHandOvers(killed, change).length, steps.length - n);
+      assert.deepEqual(summarizeHandOvers(worldAfterPlan(killed, change), change), []);
     }
   });
   it("nothing is planned if a different master leaves", () => {
     const { world: state, change: last } = removalPlanOf(4, [3]);
-    assert.deepEqual(stepsInBrief(state, last), []);
+    assert.deepEqual(summarizeHandOvers(state, last), []);
   });
   it("the third master is the successor if the first two leave", () => {
     const { world: state, change: two } = removalPlanOf(5, [0, 1]);
-    assert.deepEqual(stepsInBrief(state, two), [
+    assert.deepEqual(summarizeHandOvers(state, two), [
       "openshift 1F 0>2",
       "openshift 1F 0>3",
       "openshift 1F 0>4",
@@ -128,137 +136,125 @@ describe("choosing the source and the target of a hand-over", () => {
   const { world, change } = fourth;
   const cases: [what: string, held: Record<number, MasterFacts["authority"]>, steps: string[]][] = [
     ["nobody", {}, []],
-    ["the very same", { 0: [authorityFactsAt(etcdSerialPath, "0A")], 1: [authorityFactsAt(etcdSerialPath, "0A")] }, []],
+    ["the very same", { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "0A")] }, []],
     [
       "the same serial and another tree",
       {
-        0: [authorityFactsAt(etcdSerialPath, "0A")],
-        1: [authorityFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
+        0: [caFactsAt(etcdSerialPath, "0A")],
+        1: [caFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
       },
       ["etcd 0A 0>1"],
     ],
     [
       "the successor has an older one",
-      { 0: [authorityFactsAt(etcdSerialPath, "0A")], 1: [authorityFactsAt(etcdSerialPath, "09")] },
+      { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "09")] },
       ["etcd 0A 0>1"],
     ],
     [
       "the successor has a newer one",
-      { 0: [authorityFactsAt(etcdSerialPath, "0A")], 1: [authorityFactsAt(etcdSerialPath, "0B")] },
+      { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "0B")] },
       [],
     ],
-    [
-      "by number, not by text",
-      { 0: [authorityFactsAt(etcdSerialPath, "9")], 1: [authorityFactsAt(etcdSerialPath, "10")] },
-      [],
-    ],
+    ["by number, not by text", { 0: [caFactsAt(etcdSerialPath, "9")], 1: [caFactsAt(etcdSerialPath, "10")] }, []],
     [
       "beyond 2^64",
       {
-        0: [authorityFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFE")],
-        1: [authorityFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFF")],
+        0: [caFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFE")],
+        1: [caFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFF")],
       },
       [],
     ],
     [
       "another that stays has a newer one",
-      { 0: [authorityFactsAt(etcdSerialPath, "0A")], 2: [authorityFactsAt(etcdSerialPath, "0B")] },
+      { 0: [caFactsAt(etcdSerialPath, "0A")], 2: [caFactsAt(etcdSerialPath, "0B")] },
       ["etcd 0B 2>1"],
     ],
-    ["only another that stays has one", { 2: [authorityFactsAt(etcdSerialPath, "0B")] }, ["etcd 0B 2>1"]],
-    ["the slip place of the leaver", { 0: [authorityFactsAt(slip, "0A")] }, ["etcd 0A 0>1"]],
+    ["only another that stays has one", { 2: [caFactsAt(etcdSerialPath, "0B")] }, ["etcd 0B 2>1"]],
+    ["the slip place of the leaver", { 0: [caFactsAt(slip, "0A")] }, ["etcd 0A 0>1"]],
     [
       "the slip place of the leaver is newer",
-      { 0: [authorityFactsAt(etcdSerialPath, "01"), authorityFactsAt(slip, "0A")] },
+      { 0: [caFactsAt(etcdSerialPath, "01"), caFactsAt(slip, "0A")] },
       ["etcd 0A 0>1"],
     ],
     [
       "the slip place of the successor is newer",
-      { 0: [authorityFactsAt(etcdSerialPath, "01")], 1: [authorityFactsAt(slip, "0A")] },
+      { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(slip, "0A")] },
       [],
     ],
     [
       "the successor's has no key",
-      { 0: [authorityFactsAt(etcdSerialPath, "01")], 1: [authorityFactsAt(etcdSerialPath, "0A", { key: false })] },
+      { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(etcdSerialPath, "0A", { key: false })] },
       ["etcd 01 0>1"],
     ],
     [
       "the successor's serial is spoilt",
-      { 0: [authorityFactsAt(etcdSerialPath, "01")], 1: [authorityFactsAt(etcdSerialPath, "0x")] },
+      { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(etcdSerialPath, "0x")] },
       ["etcd 01 0>1"],
     ],
     [
       "the serial is on some, older or newer",
-      { 0: [authorityFactsAt(serial, "1F")], 1: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(serial, "1E")] },
+      { 0: [caFactsAt(serial, "1F")], 1: [caFactsAt(serial, "1F")], 2: [caFactsAt(serial, "1E")] },
       ["openshift 1F 0>2", "openshift 1F 0>3"],
     ],
     [
       "one that stays has the newest serial",
-      { 0: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(serial, "20")] },
+      { 0: [caFactsAt(serial, "1F")], 2: [caFactsAt(serial, "20")] },
       ["openshift 20 2>1", "openshift 20 2>3"],
     ],
-    [
-      "the successor has the newest serial",
-      { 0: [authorityFactsAt(serial, "1F")], 1: [authorityFactsAt(serial, "20")] },
-      [],
-    ],
-    [
-      "all have the same serial",
-      Object.fromEntries([0, 1, 2, 3].map((n) => [n, [authorityFactsAt(serial, "1F")]])),
-      [],
-    ],
+    ["the successor has the newest serial", { 0: [caFactsAt(serial, "1F")], 1: [caFactsAt(serial, "20")] }, []],
+    ["all have the same serial", Object.fromEntries([0, 1, 2, 3].map((n) => [n, [caFactsAt(serial, "1F")]])), []],
   ];
   for (const [what, held, steps] of cases)
     it(what, () => {
-      const state = holding(world, held);
-      assert.deepEqual(stepsInBrief(state, change), steps);
-      assert.deepEqual(stepsInBrief(settled(state, change), change), []);
+      const state = withCaHolders(world, held);
+      assert.deepEqual(summarizeHandOvers(state, change), steps);
+      assert.deepEqual(summarizeHandOvers(worldAfterPlan(state, change), change), []);
     });
 
   it("the step has the path of the copy that is used as the source", () => {
-    const step = planAuthority(holding(world, { 0: [authorityFactsAt(slip, "0A")] }), change)[0];
+    const step = planCaHandOvers(withCaHolders(world, { 0: [caFactsAt(slip, "0A")] }), change)[0];
     assert.ok(step?.do === "hand-over");
     assert.equal(step.place, slip);
     assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\);/);
   });
   it("the step reports the serial that it replaces", () => {
-    const state = holding(world, {
-      0: [authorityFactsAt(etcdSerialPath, "0A")],
-      1: [authorityFactsAt(etcdSerialPath, "09")],
+    const state = withCaHolders(world, {
+      0: [caFactsAt(etcdSerialPath, "0A")],
+      1: [caFactsAt(etcdSerialPath, "09")],
     });
-    assert.match(planAuthority(state, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
+    assert.match(planCaHandOvers(state, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
   });
   it("if a holder in the middle leaves and serials are equal, the first host in the inventory is the source", () => {
     const middle = removalPlanOf(4, [2]);
-    const state = holding(middle.world, {
-      2: [authorityFactsAt(etcdSerialPath, "0A"), authorityFactsAt(serial, "1F")],
+    const state = withCaHolders(middle.world, {
+      2: [caFactsAt(etcdSerialPath, "0A"), caFactsAt(serial, "1F")],
     });
-    assert.deepEqual(stepsInBrief(state, middle.change), [
+    assert.deepEqual(summarizeHandOvers(state, middle.change), [
       "openshift 1F 2>0",
       "openshift 1F 2>1",
       "openshift 1F 2>3",
       "etcd 0A 2>0",
     ]);
-    const [first = assert.fail()] = planAuthority(state, middle.change);
-    assert.deepEqual(stepsInBrief(worldAfter(state, first), middle.change), [
+    const [first = assert.fail()] = planCaHandOvers(state, middle.change);
+    assert.deepEqual(summarizeHandOvers(worldAfter(state, first), middle.change), [
       "openshift 1F 0>1",
       "openshift 1F 0>3",
       "etcd 0A 2>0",
     ]);
-    assert.deepEqual(stepsInBrief(settled(state, middle.change), middle.change), []);
+    assert.deepEqual(summarizeHandOvers(worldAfterPlan(state, middle.change), middle.change), []);
   });
   it("a different copy on a leaving last master does not replace the first master's CA", () => {
     const last = removalPlanOf(4, [3]);
-    const state = holding(last.world, {
-      0: [authorityFactsAt(etcdSerialPath, "0A")],
-      3: [authorityFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
+    const state = withCaHolders(last.world, {
+      0: [caFactsAt(etcdSerialPath, "0A")],
+      3: [caFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
     });
-    assert.deepEqual(stepsInBrief(state, last.change), []);
+    assert.deepEqual(summarizeHandOvers(state, last.change), []);
   });
   it("a remaining holder that is not first in the inventory keeps the CA when another master leaves", () => {
     const last = removalPlanOf(4, [3]);
     assert.deepEqual(
-      stepsInBrief(holding(last.world, { 1: [authorityFactsAt(etcdSerialPath, "0A")] }), last.change),
+      summarizeHandOvers(withCaHolders(last.world, { 1: [caFactsAt(etcdSerialPath, "0A")] }), last.change),
       [],
     );
   });
@@ -266,19 +262,19 @@ describe("choosing the source and the target of a hand-over", () => {
   describe("the inventory's order decides the successor", () => {
     it("a different first host in [etcd] gives a different successor", () => {
       const state = withInventory(world, etcdGroup([0, 3, 2, 1]));
-      assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>3");
-      assert.deepEqual(stepsInBrief(state, change).slice(0, 3), stepsInBrief(world, change).slice(0, 3));
+      assert.deepEqual(summarizeHandOvers(state, change).at(-1), "etcd 0A 0>3");
+      assert.deepEqual(summarizeHandOvers(state, change).slice(0, 3), summarizeHandOvers(world, change).slice(0, 3));
     });
     it("the first host in the inventory is chosen among equal holders", () => {
       const state = withInventory(world, etcdGroup([3, 2, 1, 0]));
-      const alike = holding(state, {
-        0: [authorityFactsAt(etcdSerialPath, "0A")],
-        2: [authorityFactsAt(etcdSerialPath, "0A")],
+      const alike = withCaHolders(state, {
+        0: [caFactsAt(etcdSerialPath, "0A")],
+        2: [caFactsAt(etcdSerialPath, "0A")],
       });
       assert.equal(findCaHolders(alike, change, "etcd").holder?.host, master(2));
       assert.equal(
         findCaHolders(
-          holding(world, { 0: [authorityFactsAt(etcdSerialPath, "0A")], 2: [authorityFactsAt(etcdSerialPath, "0A")] }),
+          withCaHolders(world, { 0: [caFactsAt(etcdSerialPath, "0A")], 2: [caFactsAt(etcdSerialPath, "0A")] }),
           change,
           "etcd",
         ).holder?.host,
@@ -287,13 +283,13 @@ describe("choosing the source and the target of a hand-over", () => {
     });
     it("aliases are matched by ansible_host", () => {
       const state = withInventory(world, (text) =>
-        swap(
+        replaceOrThrow(
           text,
           "[etcd]\nmaster-[0:3].example.com\n",
           "[etcd]\ne0 ansible_host=192.168.55.8\ne2 ansible_host=192.168.55.13\ne1 ansible_host=192.168.55.12\n",
         ),
       );
-      assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>2");
+      assert.deepEqual(summarizeHandOvers(state, change).at(-1), "etcd 0A 0>2");
     });
     for (const [what, inventory] of [
       ["cannot be read", { unreachable: "ENOENT" }],
@@ -301,7 +297,7 @@ describe("choosing the source and the target of a hand-over", () => {
       ["lists nobody", inventoryOfFile("/h", "[lb]\nlb-0.example.com\n")],
     ] as const)
       it(`the declared order is used if the inventory ${what}`, () =>
-        assert.deepEqual(stepsInBrief({ ...world, inventory }, change), stepsInBrief(world, change)));
+        assert.deepEqual(summarizeHandOvers({ ...world, inventory }, change), summarizeHandOvers(world, change)));
   });
 });
 
@@ -309,14 +305,14 @@ describe("the holder is gone", () => {
   const { world } = fourth;
   const change = changeWithout(4, [0], [`host-gone:${master(0)}`]);
   const gone = unreachable(world, master(0));
-  const all = [authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A")];
+  const all = [caFactsAt(serial, "1F"), caFactsAt(etcdSerialPath, "0A")];
   const days = ["2026-11-22T10:00:00.000Z", "2026-11-21T10:00:00.000Z"] as const;
 
   it("takes the CAs from the newest archive, and shows its date and hash", () => {
-    const state = withArchives(gone, 0, archivedAuthorityOf(all, days[0]), archivedAuthorityOf(all, days[1]));
-    const steps = planAuthority(state, change);
+    const state = withArchives(gone, 0, archivedCaOf(all, days[0]), archivedCaOf(all, days[1]));
+    const steps = planCaHandOvers(state, change);
     assert.deepEqual(
-      stepsInBrief(state, change),
+      summarizeHandOvers(state, change),
       [1, 2, 3].map((n) => `openshift 1F 2026-11-22>${n}`).concat("etcd 0A 2026-11-22>1"),
     );
     assert.match(
@@ -327,70 +323,61 @@ describe("the holder is gone", () => {
     );
   });
   it("the next run finishes after a kill, and the plan is then empty", () => {
-    const state = withArchives(gone, 0, archivedAuthorityOf(all));
-    const steps = planAuthority(state, change);
+    const state = withArchives(gone, 0, archivedCaOf(all));
+    const steps = planCaHandOvers(state, change);
     for (const n of steps.keys()) {
       const killed = steps.slice(0, n).reduce(worldAfter, state);
-      assert.equal(stepsInBrief(killed, change).length, steps.length - n);
-      assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
+      assert.equal(summarizeHandOvers(killed, change).length, steps.length - n);
+      assert.deepEqual(summarizeHandOvers(worldAfterPlan(killed, change), change), []);
     }
   });
   it("takes each of the two CAs from the newest archive that contains it", () =>
     assert.deepEqual(
-      stepsInBrief(
-        withArchives(
-          gone,
-          0,
-          archivedAuthorityOf(all.slice(1), days[0]),
-          archivedAuthorityOf(all.slice(0, 1), days[1]),
-        ),
+      summarizeHandOvers(
+        withArchives(gone, 0, archivedCaOf(all.slice(1), days[0]), archivedCaOf(all.slice(0, 1), days[1])),
         change,
       ),
       [1, 2, 3].map((n) => `openshift 1F 2026-11-21>${n}`).concat("etcd 0A 2026-11-22>1"),
     ));
   it("prefers a remaining master's serial only if it is newer", () => {
-    const state = withArchives(gone, 0, archivedAuthorityOf(all));
+    const state = withArchives(gone, 0, archivedCaOf(all));
     const newer = withMaster(state, master(1), {
-      authority: [authorityFactsAt(etcdSerialPath, "0B"), authorityFactsAt(serial, "20")],
+      authority: [caFactsAt(etcdSerialPath, "0B"), caFactsAt(serial, "20")],
     });
-    assert.deepEqual(stepsInBrief(newer, change), []);
+    assert.deepEqual(summarizeHandOvers(newer, change), []);
     assert.equal(
-      stepsInBrief(withMaster(state, master(1), { authority: [authorityFactsAt(etcdSerialPath, "09")] }), change).at(
-        -1,
-      ),
+      summarizeHandOvers(withMaster(state, master(1), { authority: [caFactsAt(etcdSerialPath, "09")] }), change).at(-1),
       "etcd 0A 2026-11-20>1",
     );
   });
   it("ignores an archive whose CA differs from that of the remaining masters", () => {
-    const foreign = archivedAuthorityOf([
-      authorityFactsAt(etcdSerialPath, "FF", { certificate: [sha256OfText("foreign")] }),
-    ]);
+    const foreign = archivedCaOf([caFactsAt(etcdSerialPath, "FF", { certificate: [sha256OfText("foreign")] })]);
     const state = withMaster(withArchives(gone, 0, foreign), master(1), {
-      authority: [authorityFactsAt(etcdSerialPath, "01")],
+      authority: [caFactsAt(etcdSerialPath, "01")],
     });
-    assert.deepEqual(stepsInBrief(state, change), []);
+    assert.deepEqual(summarizeHandOvers(state, change), []);
   });
   it("uses an encrypted archive only if an identity is configured", () => {
-    const archive = { ...archivedAuthorityOf(all), stored: { sha256: sha256OfText("age"), bytes: 1 } };
+    const archive = { ...archivedCaOf(all), stored: { sha256: sha256OfText("age"), bytes: 1 } };
     const state = withArchives(gone, 0, archive);
-    assert.deepEqual(stepsInBrief(state, change), []);
+    assert.deepEqual(summarizeHandOvers(state, change), []);
     const backup = { ...change.settings.backup, identity: "~/age.key" };
-    assert.equal(stepsInBrief(state, { ...change, settings: { ...change.settings, backup } }).length, 4);
+    assert.equal(summarizeHandOvers(state, { ...change, settings: { ...change.settings, backup } }).length, 4);
   });
   it("ignores the archives of a reachable host", () => {
-    const newer = archivedAuthorityOf(all.map((authority) => ({ ...authority, serial: "FFFF" })));
-    assert.deepEqual(stepsInBrief(withArchives(world, 0, newer), change), stepsInBrief(world, change));
+    const newer = archivedCaOf(all.map((authority) => ({ ...authority, serial: "FFFF" })));
+    assert.deepEqual(summarizeHandOvers(withArchives(world, 0, newer), change), summarizeHandOvers(world, change));
   });
   it("plans nothing without an archive, which Preflight refuses", () =>
-    assert.deepEqual(stepsInBrief(gone, change), []));
+    assert.deepEqual(summarizeHandOvers(gone, change), []));
   it("fails with unavailable facts if the host's loss is not acknowledged", () =>
     assert.throws(
-      () => planAuthority(gone, fourth.change),
+      () => planCaHandOvers(gone, fourth.change),
       (error) => error instanceof FactsUnavailable,
     ));
   it("fails with unavailable facts if a remaining master is unreachable", () =>
     assert.throws(
-      () => planAuthority(unreachable(world, master(2)), fourth.change),
+      () => planCaHandOvers(unreachable(world, master(2)), fourth.change),
       (error) => error instanceof FactsUnavailable,
     ));
 });
@@ -399,7 +386,7 @@ describe("a refused hand-over is not planned", () => {
   it("refuses a CA that is not trusted", () => {
     const state = withMaster(fourth.world, master(3), { trust: { openshift: [], etcd: [] } });
     assert.throws(
-      () => planAuthority(state, fourth.change),
+      () => planCaHandOvers(state, fourth.change),
       (error) =>
         error instanceof Refusal && !(error instanceof FactsUnavailable) && /is not the cluster's/.test(error.message),
     );
@@ -419,12 +406,12 @@ it("for any distribution of the CAs, applying the plan leaves nothing to do and 
   fc.assert(
     fc.property(held, leaving, (all, gone) => {
       const { world, change } = removalPlanOf(4, gone);
-      const state = holding(
+      const state = withCaHolders(
         world,
-        all.map((places) => places.map((place) => authorityFactsAt(place.path, place.serial.toString(16)))),
+        all.map((places) => places.map((place) => caFactsAt(place.path, place.serial.toString(16)))),
       );
-      const done = settled(state, change);
-      assert.deepEqual(stepsInBrief(done, change), []);
+      const done = worldAfterPlan(state, change);
+      assert.deepEqual(summarizeHandOvers(done, change), []);
       for (const name of ["openshift", "etcd"] as const) {
         const before = findCaHolders(state, change, name).holder;
         const now = findCaHolders(done, withLeaving(change, {}), name).holder;
@@ -439,23 +426,19 @@ describe("the notes that `read` reports", () => {
   const change = changeWithout(4, []);
   const recorded = { openshift: master(0), etcd: master(0) };
   it("reports nothing if the holders are as recorded, or if nothing is recorded yet", () => {
-    assert.deepEqual(authorityNotes(world, change, recorded), []);
-    assert.deepEqual(authorityNotes(world, change, undefined), []);
-    assert.deepEqual(authorityNotes(world, change, { openshift: "", etcd: "" }), []);
+    assert.deepEqual(caDriftNotes(world, change, recorded), []);
+    assert.deepEqual(caDriftNotes(world, change, undefined), []);
+    assert.deepEqual(caDriftNotes(world, change, { openshift: "", etcd: "" }), []);
   });
   it("reports a lost CA", () =>
     assert.deepEqual(
-      authorityNotes(
-        withMaster(world, master(0), { authority: [authorityFactsAt(etcdSerialPath, "0A")] }),
-        change,
-        recorded,
-      ),
+      caDriftNotes(withMaster(world, master(0), { authority: [caFactsAt(etcdSerialPath, "0A")] }), change, recorded),
       [`${master(0)} held OpenShift's CA (ca.serial.txt) and has it no more: no declared master has it`],
     ));
   it("reports a CA that was moved manually", () =>
     assert.deepEqual(
-      authorityNotes(
-        holding(world, { 0: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(etcdSerialPath, "0A")] }),
+      caDriftNotes(
+        withCaHolders(world, { 0: [caFactsAt(serial, "1F")], 2: [caFactsAt(etcdSerialPath, "0A")] }),
         change,
         recorded,
       ),
@@ -463,32 +446,28 @@ describe("the notes that `read` reports", () => {
     ));
   it("treats a CA without its key as lost", () =>
     assert.equal(
-      authorityNotes(
-        holding(world, { 0: [authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A", { key: false })] }),
+      caDriftNotes(
+        withCaHolders(world, { 0: [caFactsAt(serial, "1F"), caFactsAt(etcdSerialPath, "0A", { key: false })] }),
         change,
         recorded,
       ).length,
       1,
     ));
   it("does not report a loss if the holder is unreachable or no longer declared", () => {
-    assert.deepEqual(authorityNotes(unreachable(world, master(0)), change, recorded), []);
+    assert.deepEqual(caDriftNotes(unreachable(world, master(0)), change, recorded), []);
     const { world: state, change: less } = fourth;
-    assert.deepEqual(authorityNotes(settled(state, less), less, recorded), []);
+    assert.deepEqual(caDriftNotes(worldAfterPlan(state, less), less, recorded), []);
   });
   it("reports a duplicate CA", () => {
     const state = withMaster(world, master(2), {
-      authority: [authorityFactsAt(etcdSerialPath, "01", { certificate: [sha256OfText("x")] })],
+      authority: [caFactsAt(etcdSerialPath, "01", { certificate: [sha256OfText("x")] })],
     });
     assert.match(
-      authorityNotes(state, change, recorded).join("\n"),
+      caDriftNotes(state, change, recorded).join("\n"),
       /^etcd's CA .* is not one but several: master-0.*; master-2.*$/,
     );
     assert.deepEqual(
-      authorityNotes(
-        withMaster(world, master(2), { authority: [authorityFactsAt(etcdSerialPath, "01")] }),
-        change,
-        recorded,
-      ),
+      caDriftNotes(withMaster(world, master(2), { authority: [caFactsAt(etcdSerialPath, "01")] }), change, recorded),
       [],
     );
   });
@@ -498,14 +477,14 @@ describe("signers that only the first master has", () => {
   const { world, change } = fourth;
   const [logging, catalog] = signerFolders;
   const planned = (state: World, change: Change) =>
-    planAuthority(state, change).flatMap((step) =>
+    planCaHandOvers(state, change).flatMap((step) =>
       step.do === "take-signer" ? [`${step.folder} ${"host" in step.from ? "host" : "archive"}>${step.host}`] : [],
     );
   const having = withMaster(world, master(0), { signers: signerFolders });
 
   it("are copied to the first remaining master, after which nothing more is planned", () => {
     assert.deepEqual(planned(having, change), [`${logging} host>${master(1)}`, `${catalog} host>${master(1)}`]);
-    assert.deepEqual(planned(settled(having, change), change), []);
+    assert.deepEqual(planned(worldAfterPlan(having, change), change), []);
   });
   it("are not copied if a remaining master has them", () =>
     assert.deepEqual(planned(withMaster(having, master(3), { signers: [logging] }), change), [
@@ -521,7 +500,7 @@ describe("signers that only the first master has", () => {
     ));
   it("are taken from the archive if the host is dead", () => {
     const archive = {
-      ...archivedAuthorityOf([authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A")]),
+      ...archivedCaOf([caFactsAt(serial, "1F"), caFactsAt(etcdSerialPath, "0A")]),
       signers: signerFolders,
     };
     const dead = withArchives(unreachable(world, master(0)), 0, archive);
@@ -534,23 +513,23 @@ describe("the first master is dead and has no archive", () => {
   const dead = unreachable(fourth.world, master(0));
   const accepting = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
   it("if acknowledged, OpenShift's serial restarts on every master, above all serials that were issued", () => {
-    const steps = stepsInBrief(dead, accepting);
+    const steps = summarizeHandOvers(dead, accepting);
     assert.deepEqual(
       steps.map((step) => step.replace(/ [0-9A-F]{10} /, " … ")),
       ["openshift … new>1", "openshift … new>2", "openshift … new>3"],
     );
     const begun = Number.parseInt(steps[0]?.split(" ")[1] ?? "", 16);
     assert.ok(begun > 2 ** 32 && begun < 2 ** 53, String(begun));
-    assert.deepEqual(stepsInBrief(settled(dead, accepting), accepting), []);
+    assert.deepEqual(summarizeHandOvers(worldAfterPlan(dead, accepting), accepting), []);
   });
   it("after a kill, the other masters get the serial that the first one already has", () => {
-    const [first] = planAuthority(dead, accepting);
-    const next = stepsInBrief(worldAfter(dead, first ?? assert.fail()), accepting);
+    const [first] = planCaHandOvers(dead, accepting);
+    const next = summarizeHandOvers(worldAfter(dead, first ?? assert.fail()), accepting);
     assert.deepEqual(
       next.map((step) => step.replace(/ [0-9A-F]{10} /, " … ")),
       ["openshift … 1>2", "openshift … 1>3"],
     );
   });
   it("without the acknowledgement, no new serial is created", () =>
-    assert.deepEqual(stepsInBrief(dead, removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change), []));
+    assert.deepEqual(summarizeHandOvers(dead, removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change), []));
 });

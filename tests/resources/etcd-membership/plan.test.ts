@@ -33,7 +33,7 @@ const brief = (step: Step): string => {
 };
 const all = ["below-three-masters", "even-members", ...[0, 1, 2, 3, 4].map((n) => `host-gone:${master(n)}`)];
 
-const ofEtcd = (version: string) => (world: World) =>
+const onEtcdVersion = (version: string) => (world: World) =>
   withEtcd(world, ({ status }) => ({ status: status && { ...status, version } }));
 const unreachableMaster = (n: number) => (world: World) => unreachable(world, master(n));
 const removed = (n: number) => (world: World) =>
@@ -63,18 +63,18 @@ interface PlanCase {
   readonly purge?: boolean;
   readonly steps: readonly string[];
 }
-const [three, four] = [ofEtcd("3.2.32"), ofEtcd("3.4.27")];
-const byZero = (n: number): string => `remove master-${n} by master-0`;
+const [three, four] = [onEtcdVersion("3.2.32"), onEtcdVersion("3.4.27")];
+const removedByMaster0 = (n: number): string => `remove master-${n} by master-0`;
 
 const cases: readonly PlanCase[] = [
-  { what: "a follower leaves", count: 4, leaving: [3], steps: [byZero(3), "off master-3"] },
+  { what: "a follower leaves", count: 4, leaving: [3], steps: [removedByMaster0(3), "off master-3"] },
   {
     what: "the leader leaves, 3.4",
     count: 4,
     leaving: [3],
     leader: 3,
     arrange: [four],
-    steps: ["move master-3", byZero(3), "off master-3"],
+    steps: ["move master-3", removedByMaster0(3), "off master-3"],
   },
   {
     what: "the leader leaves, 3.2: its pod first",
@@ -82,7 +82,7 @@ const cases: readonly PlanCase[] = [
     leaving: [3],
     leader: 3,
     arrange: [three],
-    steps: ["stop master-3", byZero(3)],
+    steps: ["stop master-3", removedByMaster0(3)],
   },
   {
     what: "the leader leaves, 3→2, 3.2: the other two are a quorum",
@@ -90,7 +90,7 @@ const cases: readonly PlanCase[] = [
     leaving: [2],
     leader: 2,
     arrange: [three],
-    steps: ["stop master-2", byZero(2)],
+    steps: ["stop master-2", removedByMaster0(2)],
   },
   {
     what: "the leader leaves, 2→1, 3.2: the removal ends it",
@@ -98,7 +98,7 @@ const cases: readonly PlanCase[] = [
     leaving: [1],
     leader: 1,
     arrange: [three],
-    steps: [byZero(1), "off master-1"],
+    steps: [removedByMaster0(1), "off master-1"],
   },
   {
     what: "the leader leaves, 2→1, 3.4",
@@ -106,15 +106,15 @@ const cases: readonly PlanCase[] = [
     leaving: [1],
     leader: 1,
     arrange: [four],
-    steps: ["move master-1", byZero(1), "off master-1"],
+    steps: ["move master-1", removedByMaster0(1), "off master-1"],
   },
   {
     what: "the leader leaves, a version that is not known: tried",
     count: 4,
     leaving: [3],
     leader: 3,
-    arrange: [ofEtcd("")],
-    steps: ["move master-3", byZero(3), "off master-3"],
+    arrange: [onEtcdVersion("")],
+    steps: ["move master-3", removedByMaster0(3), "off master-3"],
   },
   {
     what: "3.2, its pod was stopped by a run that was killed: no word of leadership, though the others may still believe in it",
@@ -122,7 +122,7 @@ const cases: readonly PlanCase[] = [
     leaving: [3],
     leader: 3,
     arrange: [three, stopped(3)],
-    steps: [byZero(3)],
+    steps: [removedByMaster0(3)],
   },
   {
     what: "the first master leaves: through another",
@@ -131,9 +131,22 @@ const cases: readonly PlanCase[] = [
     leader: 1,
     steps: ["remove master-0 by master-1", "off master-0"],
   },
-  { what: "the host is gone", count: 4, leaving: [3], leader: 3, arrange: [unreachableMaster(3)], steps: [byZero(3)] },
-  { what: "its etcd is dead", count: 4, leaving: [3], arrange: [dead(3)], steps: [byZero(3), "off master-3"] },
-  { what: "never started", count: 4, leaving: [3], arrange: [unstarted(3)], steps: [byZero(3)] },
+  {
+    what: "the host is gone",
+    count: 4,
+    leaving: [3],
+    leader: 3,
+    arrange: [unreachableMaster(3)],
+    steps: [removedByMaster0(3)],
+  },
+  {
+    what: "its etcd is dead",
+    count: 4,
+    leaving: [3],
+    arrange: [dead(3)],
+    steps: [removedByMaster0(3), "off master-3"],
+  },
+  { what: "never started", count: 4, leaving: [3], arrange: [unstarted(3)], steps: [removedByMaster0(3)] },
   { what: "removed already: its pod", count: 4, leaving: [3], arrange: [removed(3)], steps: ["off master-3"] },
   { what: "removed and off already", count: 4, leaving: [3], arrange: [removed(3), stopped(3)], steps: [] },
   { what: "removed already, and gone", count: 4, leaving: [3], arrange: [removed(3), unreachableMaster(3)], steps: [] },
@@ -141,14 +154,14 @@ const cases: readonly PlanCase[] = [
     what: "several: one after the other",
     count: 5,
     leaving: [3, 4],
-    steps: [byZero(3), "off master-3", byZero(4), "off master-4"],
+    steps: [removedByMaster0(3), "off master-3", removedByMaster0(4), "off master-4"],
   },
   {
     what: "several: the pod of one that is removed before the next is",
     count: 5,
     leaving: [3, 4],
     arrange: [removed(4)],
-    steps: ["off master-4", byZero(3), "off master-3"],
+    steps: ["off master-4", removedByMaster0(3), "off master-3"],
   },
   {
     what: "several: the dead one first, the leader last, 3.2",
@@ -156,7 +169,14 @@ const cases: readonly PlanCase[] = [
     leaving: [2, 3, 4],
     leader: 2,
     arrange: [three, dead(4)],
-    steps: [byZero(4), "off master-4", byZero(3), "off master-3", "stop master-2", byZero(2)],
+    steps: [
+      removedByMaster0(4),
+      "off master-4",
+      removedByMaster0(3),
+      "off master-3",
+      "stop master-2",
+      removedByMaster0(2),
+    ],
   },
   {
     what: "several: one is gone, the leader last, 3.4",
@@ -164,14 +184,14 @@ const cases: readonly PlanCase[] = [
     leaving: [3, 4],
     leader: 3,
     arrange: [four, unreachableMaster(4)],
-    steps: [byZero(4), "move master-3", byZero(3), "off master-3"],
+    steps: [removedByMaster0(4), "move master-3", removedByMaster0(3), "off master-3"],
   },
   {
     what: "data aside, after the pod",
     count: 4,
     leaving: [3],
     purge: true,
-    steps: [byZero(3), "off master-3", "aside master-3"],
+    steps: [removedByMaster0(3), "off master-3", "aside master-3"],
   },
   {
     what: "data aside, where the pod went first",
@@ -180,7 +200,7 @@ const cases: readonly PlanCase[] = [
     leader: 3,
     arrange: [three],
     purge: true,
-    steps: ["stop master-3", byZero(3), "aside master-3"],
+    steps: ["stop master-3", removedByMaster0(3), "aside master-3"],
   },
   {
     what: "data aside, of a member that is removed",
@@ -204,14 +224,21 @@ const cases: readonly PlanCase[] = [
     leaving: [3],
     arrange: [unreachableMaster(3)],
     purge: true,
-    steps: [byZero(3)],
+    steps: [removedByMaster0(3)],
   },
   {
     what: "several, with data",
     count: 5,
     leaving: [3, 4],
     purge: true,
-    steps: [byZero(3), "off master-3", "aside master-3", byZero(4), "off master-4", "aside master-4"],
+    steps: [
+      removedByMaster0(3),
+      "off master-3",
+      "aside master-3",
+      removedByMaster0(4),
+      "off master-4",
+      "aside master-4",
+    ],
   },
 ];
 
@@ -399,7 +426,7 @@ describe("with several leaving members, dead members are removed first and the l
     ...[0, 1, 2, 3, 4, 5].map((n) => `host-gone:${master(n)}`),
   ];
   const gone = (world: World, n: number) => unreachable(world, master(n));
-  const sick = (world: World, n: number) => withEtcd(world, { healthy: false }, master(n));
+  const unhealthy = (world: World, n: number) => withEtcd(world, { healthy: false }, master(n));
   const unstarted = (world: World, n: number) =>
     withEtcd(world, ({ members }) => ({
       members: members.map((member) =>
@@ -417,9 +444,9 @@ describe("with several leaving members, dead members are removed first and the l
     ["all are healthy", 6, [1, 2, 4], 0, (world) => world, [1, 2, 4]],
     ["one of them is the leader", 6, [1, 2, 4], 1, (world) => world, [2, 4, 1]],
     ["the last is gone", 5, [1, 2, 4], 1, (world) => gone(world, 4), [4, 2, 1]],
-    ["the last has an unhealthy etcd", 5, [1, 2, 4], 0, (world) => sick(world, 4), [4, 1, 2]],
+    ["the last has an unhealthy etcd", 5, [1, 2, 4], 0, (world) => unhealthy(world, 4), [4, 1, 2]],
     ["the last never started", 5, [1, 4], 1, (world) => unstarted(world, 4), [4, 1]],
-    ["two are dead", 6, [0, 3, 5], 0, (world) => sick(gone(world, 5), 3), [3, 5, 0]],
+    ["two are dead", 6, [0, 3, 5], 0, (world) => unhealthy(gone(world, 5), 3), [3, 5, 0]],
     ["a leader that is gone counts as dead", 5, [1, 2], 2, (world) => gone(world, 2), [2, 1]],
   ];
   for (const [what, count, leaving, leader, arrange, order] of cases)

@@ -25,19 +25,19 @@ import { type TestContext, after, afterEach, before, describe, test } from "node
 import { oldEtcd } from "../../../lab/etcd32.ts";
 import { LoopbackEtcd } from "../../../lab/loopback-etcd.ts";
 import {
-  type RehearsalPrograms,
+  type TestRestorePrograms,
   chooseEtcd,
   etcdBinariesScript,
   parseEtcdBinaries,
 } from "../../../providers/cluster/etcd/binaries.ts";
-import { rehearsalScript, scratchPrefix } from "../../../providers/cluster/etcd/test-restore-script.ts";
+import { testRestoreScript, testRestoreFolderPrefix } from "../../../providers/cluster/etcd/test-restore-script.ts";
 import { parseCount, parseSnapshotStatus } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
-import { type RehearsalOptions, rehearse } from "../../../providers/resources/etcd-snapshot/apply-test-restore.ts";
+import { type TestRestoreOptions, testRestore } from "../../../providers/resources/etcd-snapshot/apply-test-restore.ts";
 import { startSshd } from "../../remote/sshd.ts";
 import { hasEtcdPrograms, processesWith, startEtcd } from "./etcd.ts";
 
@@ -103,7 +103,7 @@ async function snapshotOfThree(programs: string): Promise<Snapshot> {
 }
 
 const sha256 = (bytes: Buffer) => createHash("sha256").update(bytes).digest("hex");
-const rehearsalOptionsFor = (s: Snapshot, over: Partial<RehearsalOptions> = {}): RehearsalOptions => ({
+const testRestoreOptionsFor = (s: Snapshot, over: Partial<TestRestoreOptions> = {}): TestRestoreOptions => ({
   on: "this machine",
   open: () => Readable.from([s.bytes]),
   bytes: s.bytes.length,
@@ -116,7 +116,7 @@ const rehearsalOptionsFor = (s: Snapshot, over: Partial<RehearsalOptions> = {}):
 });
 
 /** Returns a runner for this machine under another name, which modifies each script before running it. */
-const meddled = (change: (script: string) => string): ScriptRunner => ({
+const withEditedScripts = (change: (script: string) => string): ScriptRunner => ({
   name: "here",
   ask: (script, options) => thisMachine.ask(change(script), options),
   run: (script, options) => thisMachine.run(change(script), options),
@@ -132,9 +132,9 @@ function fake(name: string, text: string, programs = "/usr/bin"): string {
   return bin;
 }
 const pathBefore = process.env["PATH"] ?? "";
-const first = (bin: string) => (process.env["PATH"] = `${bin}:${pathBefore}`);
+const prependToPath = (bin: string) => (process.env["PATH"] = `${bin}:${pathBefore}`);
 const pauseFor = (seconds: number) => new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-const left = () => readdirSync(scratches).filter((name) => name.startsWith(scratchPrefix));
+const leftoverFolders = () => readdirSync(scratches).filter((name) => name.startsWith(testRestoreFolderPrefix));
 const orEmpty = (ask: () => string): string => {
   try {
     return ask();
@@ -177,14 +177,16 @@ describe("a test restore", { skip }, () => {
   afterEach(() => {
     process.env["PATH"] = pathBefore;
     assert.deepEqual(runningEtcds(), [], "no process is left");
-    assert.deepEqual(left(), [], "no scratch is left");
+    assert.deepEqual(leftoverFolders(), [], "no scratch is left");
   });
   after(() => rmSync(folder, { recursive: true }));
 
   test("of a good snapshot counts the live keys, not the keys that `snapshot status` counts", async (t) => {
     assert.notEqual(good.keys, good.total);
     const lines: string[] = [];
-    const { seconds, ...rest } = (await rehearse(rehearsalOptionsFor(good, { say: (text) => lines.push(text) }))) as {
+    const { seconds, ...rest } = (await testRestore(
+      testRestoreOptionsFor(good, { say: (text) => lines.push(text) }),
+    )) as {
       seconds: number;
     };
     assert.deepEqual(rest, { rehearsed: true, where: "this machine", etcd: version, keys: 6, revision: good.revision });
@@ -200,13 +202,13 @@ describe("a test restore", { skip }, () => {
     await live.remove();
     const empty = { bytes, revision: "1", keys: 0, total: 0 };
     await assert.rejects(
-      rehearse(rehearsalOptionsFor(empty, { keys: 1 })),
+      testRestore(testRestoreOptionsFor(empty, { keys: 1 })),
       failsWith(/has 0 keys at revision 1, the live cluster had 1;/),
     );
   });
 
   test("is skipped if the configuration disables it", async () =>
-    assert.deepEqual(await rehearse(rehearsalOptionsFor(good, { on: "nowhere" })), {
+    assert.deepEqual(await testRestore(testRestoreOptionsFor(good, { on: "nowhere" })), {
       rehearsed: false,
       why: "backup.rehearsal is false",
     }));
@@ -220,8 +222,8 @@ describe("a test restore", { skip }, () => {
       const on = connections.host({ name: "etcd.example.com", address: "127.0.0.1" });
       const file = join(folder, "s.db");
       writeFileSync(file, good.bytes);
-      const done = await rehearse(
-        rehearsalOptionsFor(good, { on, open: () => createReadStream(file, { highWaterMark: 512 }) }),
+      const done = await testRestore(
+        testRestoreOptionsFor(good, { on, open: () => createReadStream(file, { highWaterMark: 512 }) }),
       );
       assert.ok(done.rehearsed && done.where === "etcd.example.com" && done.keys === good.keys);
     } finally {
@@ -241,11 +243,11 @@ describe("a test restore", { skip }, () => {
     ]);
   for (const [what, changed] of ways)
     test(what, async () => {
-      const done = await rehearse(rehearsalOptionsFor(good, { on: meddled(changed) }));
+      const done = await testRestore(testRestoreOptionsFor(good, { on: withEditedScripts(changed) }));
       assert.ok(done.rehearsed && done.keys === good.keys);
     });
 
-  const refused: [string, (s: Snapshot) => Partial<RehearsalOptions>, RegExp][] = [
+  const refused: [string, (s: Snapshot) => Partial<TestRestoreOptions>, RegExp][] = [
     [
       "keys that are not the live cluster's",
       (s) => ({ keys: s.keys + 1 }),
@@ -299,17 +301,18 @@ describe("a test restore", { skip }, () => {
     return copy;
   };
   for (const [what, over, message] of refused)
-    test(`refused: ${what}`, () => assert.rejects(rehearse(rehearsalOptionsFor(good, over(good))), failsWith(message)));
+    test(`refused: ${what}`, () =>
+      assert.rejects(testRestore(testRestoreOptionsFor(good, over(good))), failsWith(message)));
 
   test("refuses a snapshot of another cluster", async () => {
     const other = await snapshotOf(4);
-    const of = rehearsalOptionsFor(other, { keys: good.keys });
-    await assert.rejects(rehearse(of), failsWith(/has 4 keys at revision \d+, the live cluster had 6/));
+    const of = testRestoreOptionsFor(other, { keys: good.keys });
+    await assert.rejects(testRestore(of), failsWith(/has 4 keys at revision \d+, the live cluster had 6/));
   });
 
   test("refuses if there is too little disk space, and reports the sizes", () =>
     assert.rejects(
-      rehearse(rehearsalOptionsFor(good, { on: meddled((s) => s.replace('echo "$k"', "echo 7")) })),
+      testRestore(testRestoreOptionsFor(good, { on: withEditedScripts((s) => s.replace('echo "$k"', "echo 7")) })),
       failsWith(
         /on here failed: exit 1; mend what[^]*scratches has 7 KiB free, and three times the snapshot and 192 MiB are wanted, \d+ KiB/,
       ),
@@ -323,9 +326,9 @@ describe("a test restore", { skip }, () => {
       writeFileSync(join(bin, tool), `#!/bin/sh\n${says}\n`);
       chmodSync(join(bin, tool), 0o755);
     }
-    first(bin);
+    prependToPath(bin);
     await assert.rejects(
-      rehearse(rehearsalOptionsFor(good, { clusterVersion: "3.50.2" })),
+      testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.50.2" })),
       failsWith(
         /exit 3; etcd 3\.99\.1 did not restore the snapshot of an etcd 3\.50\.2: put an etcd 3\.50 there, or set backup\.rehearsal to false; last lines:\n {2}\| unknown storage version/,
       ),
@@ -336,7 +339,10 @@ describe("a test restore", { skip }, () => {
     const only = (folders: string) => (script: string) =>
       script.replace(/^look "\$@".*$/m, `set -- ${folders}; look "$@"`);
     const why = async (folders: string) => {
-      const { stdout } = await meddled(only(folders)).ask(etcdBinariesScript, { what: "looking", deadline: 30 });
+      const { stdout } = await withEditedScripts(only(folders)).ask(etcdBinariesScript, {
+        what: "looking",
+        deadline: 30,
+      });
       return chooseEtcd(parseEtcdBinaries(stdout), "3.4.23", "this machine");
     };
 
@@ -354,27 +360,32 @@ describe("a test restore", { skip }, () => {
       }
     });
     test("finds the installed etcd", async () => {
-      const etcd = (await why("/usr/bin")) as RehearsalPrograms;
+      const etcd = (await why("/usr/bin")) as TestRestorePrograms;
       assert.deepEqual([etcd.version, etcd.etcd], [version, "/usr/bin/etcd"]);
     });
     test("skips the test restore and says so if this machine's etcd is too old", async () =>
-      assert.deepEqual(await rehearse(rehearsalOptionsFor(good, { clusterVersion: "3.98.0" })), {
+      assert.deepEqual(await testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.98.0" })), {
         rehearsed: false,
         why: `etcd ${version} on this machine is older than the cluster's 3.98.0: install etcd 3.98 or later on this machine, or set backup.rehearsal.host to a machine that has it`,
       }));
     test("fails if the configured host has no etcd", () =>
       assert.rejects(
-        rehearse(rehearsalOptionsFor(good, { on: meddled(only("/nowhere")) })),
+        testRestore(testRestoreOptionsFor(good, { on: withEditedScripts(only("/nowhere")) })),
         failsWith(/on here failed: no etcd on here: install etcd \d\.\d or later; or take backup\.rehearsal out/),
       ));
   });
 
   /** Checks the isolation of a paused test restore. @param programs the folder with the cluster's etcd version */
-  async function holds(t: TestContext, snapshot: Snapshot, programs: string, clusterVersion: string): Promise<void> {
+  async function assertIsolated(
+    t: TestContext,
+    snapshot: Snapshot,
+    programs: string,
+    clusterVersion: string,
+  ): Promise<void> {
     const seen = join(mkdtempSync(join(folder, "seen-")), "all");
     chmodSync(dirname(seen), 0o755);
     const waits = `case "$*" in *" get "*) until [ -e ${seen} ]; do sleep 0.1; done; sleep 1 ;; esac`;
-    first(fake("etcdctl", `${waits}; exec ${programs}/etcdctl "$@"`, programs));
+    prependToPath(fake("etcdctl", `${waits}; exec ${programs}/etcdctl "$@"`, programs));
     const priority = Math.min(19, getPriority() + 10);
     let log = "";
     const run: ScriptRunner["run"] = async (script, options) => {
@@ -382,12 +393,12 @@ describe("a test restore", { skip }, () => {
       log = result.stderr;
       return result;
     };
-    const rehearsal = rehearse(
-      rehearsalOptionsFor(snapshot, { clusterVersion, on: { ...thisMachine, name: "here", run } }),
+    const rehearsal = testRestore(
+      testRestoreOptionsFor(snapshot, { clusterVersion, on: { ...thisMachine, name: "here", run } }),
     );
     try {
       const [scratch, pid] = await untilFound(() => {
-        const [name] = left();
+        const [name] = leftoverFolders();
         const [etcd] = processesWith("/etcd --name rehearsal").filter(
           (etcd) => !/timeout|nice|setpriv|sh -c/.test(etcd.line) && isOurs(etcd),
         );
@@ -450,7 +461,7 @@ describe("a test restore", { skip }, () => {
     assert.doesNotMatch(log, /lookup|resolving/, "no name is looked up");
   }
   const guarded = "nobody, a clean environment, limits, private sockets, nothing on TCP";
-  test(`while it runs: ${guarded}`, { skip: !root && "not root" }, (t) => holds(t, good, "/usr/bin", version));
+  test(`while it runs: ${guarded}`, { skip: !root && "not root" }, (t) => assertIsolated(t, good, "/usr/bin", version));
 
   describe("with the etcd of OpenShift 3.11", () => {
     const old = "3.2.32";
@@ -463,20 +474,20 @@ describe("a test restore", { skip }, () => {
     });
 
     test("restores the snapshot of a three-member cluster", async (t) => {
-      first(programs);
-      const { seconds, ...done } = (await rehearse(rehearsalOptionsFor(snapshot, { clusterVersion: old }))) as {
+      prependToPath(programs);
+      const { seconds, ...done } = (await testRestore(testRestoreOptionsFor(snapshot, { clusterVersion: old }))) as {
         seconds: number;
       };
       const { keys, revision } = snapshot;
       assert.deepEqual(done, { rehearsed: true, where: "this machine", etcd: old, keys, revision });
       t.diagnostic(`in ${seconds} s`);
     });
-    test(`while it runs: ${guarded}`, { skip: !root && "not root" }, (t) => holds(t, snapshot, programs, old));
+    test(`while it runs: ${guarded}`, { skip: !root && "not root" }, (t) => assertIsolated(t, snapshot, programs, old));
     test("refuses a file that is not a snapshot", () => {
-      first(programs);
+      prependToPath(programs);
       const none = Buffer.alloc(4096);
-      const order = rehearsalOptionsFor({ ...snapshot, bytes: none }, { clusterVersion: old });
-      return assert.rejects(rehearse(order), failsWith(/exit 3; /));
+      const order = testRestoreOptionsFor({ ...snapshot, bytes: none }, { clusterVersion: old });
+      return assert.rejects(testRestore(order), failsWith(/exit 3; /));
     });
   });
 
@@ -485,16 +496,18 @@ describe("a test restore", { skip }, () => {
     ["a file's size", /ulimit -f \d+/, "ulimit -f 20"],
   ] as const)
     test(`the limit of ${what} is enforced`, async () => {
-      const on = meddled((s) => s.replace(limit, small));
-      await assert.rejects(rehearse(rehearsalOptionsFor(good, { on })), failsWith(/exit [34]; /));
+      const on = withEditedScripts((s) => s.replace(limit, small));
+      await assert.rejects(testRestore(testRestoreOptionsFor(good, { on })), failsWith(/exit [34]; /));
     });
 
   test("stops an etcd that hangs in time", async () => {
-    first(fake("etcd", `case "$*" in --version) echo "etcd Version: ${version}" ;; *) exec sleep 1000 ;; esac`));
+    prependToPath(
+      fake("etcd", `case "$*" in --version) echo "etcd Version: ${version}" ;; *) exec sleep 1000 ;; esac`),
+    );
     const started = Date.now();
-    const on = meddled((s) => s.replace("part 60 ", "part 2 "));
+    const on = withEditedScripts((s) => s.replace("part 60 ", "part 2 "));
     await assert.rejects(
-      rehearse(rehearsalOptionsFor(good, { on })),
+      testRestore(testRestoreOptionsFor(good, { on })),
       failsWith(/exit 4; [^]*etcd did not answer within/),
     );
     assert.ok(Date.now() - started < 10_000);
@@ -502,35 +515,36 @@ describe("a test restore", { skip }, () => {
 
   test("stops a restore command that hangs and ignores TERM", async () => {
     const hangs = `case "$*" in *restore*) trap '' TERM; while :; do sleep 1; done ;; esac; exec /usr/bin/etcdctl "$@"`;
-    first(fake("etcdctl", hangs));
-    const on = meddled((s) => s.replace("part 120 ", "part 1 "));
-    await assert.rejects(rehearse(rehearsalOptionsFor(good, { on })), failsWith(/exit 3; [^]*restoring/));
+    prependToPath(fake("etcdctl", hangs));
+    const on = withEditedScripts((s) => s.replace("part 120 ", "part 1 "));
+    await assert.rejects(testRestore(testRestoreOptionsFor(good, { on })), failsWith(/exit 3; [^]*restoring/));
     await untilFound(() => processesWith("snapshot restore").length === 0);
   });
 
   test("at its deadline, stops everything that it started and cleans up", async () => {
-    first(fake("etcdctl", `case "$*" in *" get "*) sleep 100 ;; esac; exec /usr/bin/etcdctl "$@"`));
+    prependToPath(fake("etcdctl", `case "$*" in *" get "*) sleep 100 ;; esac; exec /usr/bin/etcdctl "$@"`));
     const on: ScriptRunner = {
       ...thisMachine,
       name: "here",
-      run: (s, options) => thisMachine.run(s, s.includes(scratchPrefix) ? { ...options, deadline: 2 } : options),
+      run: (s, options) =>
+        thisMachine.run(s, s.includes(testRestoreFolderPrefix) ? { ...options, deadline: 2 } : options),
     };
     await assert.rejects(
-      rehearse(rehearsalOptionsFor(good, { on })),
+      testRestore(testRestoreOptionsFor(good, { on })),
       failsWith(/not finished within 2 s, so it was ended/),
     );
   });
 
   describe("when it is killed while running", () => {
     /** Runs the script directly in a shell, and returns once its etcd is running. */
-    async function begun(serve: number): Promise<{ pid: number; scratch: string }> {
+    async function startRestoreScript(serve: number): Promise<{ pid: number; scratch: string }> {
       const set = chooseEtcd(
         parseEtcdBinaries((await thisMachine.ask(etcdBinariesScript, { what: "looking", deadline: 30 })).stdout),
         version,
         "x",
-      ) as RehearsalPrograms;
+      ) as TestRestorePrograms;
       // No query is sent, so the script would wait forever.
-      const script = rehearsalScript({
+      const script = testRestoreScript({
         ...set,
         bytes: good.bytes.length,
         sha256: sha256(good.bytes),
@@ -541,27 +555,27 @@ describe("a test restore", { skip }, () => {
       const child = spawn("/bin/sh", ["-c", script], { detached: true, stdio: ["pipe", "ignore", "ignore"] });
       child.stdin.end(good.bytes);
       await untilFound(
-        () => runningEtcds().length > 0 && existsSync(join(scratches, left()[0] ?? "-", "work/127.0.0.1:0")),
+        () => runningEtcds().length > 0 && existsSync(join(scratches, leftoverFolders()[0] ?? "-", "work/127.0.0.1:0")),
       );
-      return { pid: child.pid ?? 0, scratch: join(scratches, left()[0] ?? "") };
+      return { pid: child.pid ?? 0, scratch: join(scratches, leftoverFolders()[0] ?? "") };
     }
 
     test("leaves nothing behind after TERM", async () => {
-      const { pid } = await begun(60);
+      const { pid } = await startRestoreScript(60);
       process.kill(pid, "SIGTERM");
-      await untilFound(() => left().length === 0 && runningEtcds().length === 0);
+      await untilFound(() => leftoverFolders().length === 0 && runningEtcds().length === 0);
     });
 
     test("after KILL, its etcd exits at its time limit, and a later run deletes the folder once it is an hour old", async () => {
-      const { pid, scratch } = await begun(3);
+      const { pid, scratch } = await startRestoreScript(3);
       process.kill(pid, "SIGKILL");
       assert.ok(runningEtcds().length > 0);
       await untilFound(() => runningEtcds().length === 0);
-      assert.ok((await rehearse(rehearsalOptionsFor(good))).rehearsed);
+      assert.ok((await testRestore(testRestoreOptionsFor(good))).rehearsed);
       assert.ok(existsSync(scratch), "a young one may be at work");
       const hourAgo = new Date(Date.now() - 3_660_000);
       utimesSync(scratch, hourAgo, hourAgo);
-      assert.ok((await rehearse(rehearsalOptionsFor(good))).rehearsed);
+      assert.ok((await testRestore(testRestoreOptionsFor(good))).rehearsed);
       assert.ok(!existsSync(scratch));
     });
   });

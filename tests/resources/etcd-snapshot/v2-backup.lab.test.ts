@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { v2BackupScript } from "../../../providers/cluster/etcd/snapshot-script.ts";
-import { backupPlace } from "../../../providers/formats/backup-names.ts";
+import { backupLocation } from "../../../providers/formats/backup-names.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "./etcd.ts";
 
 const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install etcd-server etcd-client)";
@@ -77,7 +77,7 @@ esac\n`,
     later = 0,
   ): Promise<{ ctl: Etcd["ctl"]; end: () => Promise<void> }> {
     const bin = etcdctl(run, backup);
-    const place = backupPlace("etcd-v2", "m", { directory: join(folder, "backup"), run, date: "20261123" });
+    const place = backupLocation("etcd-v2", "m", { directory: join(folder, "backup"), run, date: "20261123" });
     const script = v2BackupScript(place, { via: "host", run });
     execFileSync("/bin/sh", ["-c", script.replaceAll("/var/lib/etcd", live.data)], {
       env: { PATH: `${bin}:${process.env["PATH"] ?? ""}` },

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { nodeFacts } from "../../../providers/cluster/master/facts.ts";
+import { parseNodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
@@ -18,14 +18,14 @@ import { planFlannel } from "../../../providers/resources/flannel-network/plan.t
 import { flannelNetwork } from "../../../providers/resources/flannel-network/resource.ts";
 import { decisionToRetire } from "../../engine/ledger/ledgers.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
-import { type Unrecorded, noConnections, silentRecord, toldRecord } from "../../engine/lifecycle/unrecorded.ts";
+import { type FakeAuditRecord, noConnections, silentRecord, loggingRecord } from "../../engine/lifecycle/unrecorded.ts";
 import {
   healthyWorld,
   master,
   masterParts,
   mastersOf,
   nodeParts,
-  probed,
+  probeOutput,
   settingsWith,
   unreachable,
   worldAfter,
@@ -70,7 +70,7 @@ class FlannelHosts {
     this.nodes = Object.fromEntries(Array.from({ length: count }, (_, n) => [node(n), `10.1.${n >> 8}.${n & 255}`]));
     const nodes = Object.fromEntries(Object.entries(this.nodes).map(([name, address]) => [name, { address }]));
     this.settings = checkSettings({ ...settingsWith(four), nodes, flannel: { atOnce } });
-    const facts = Object.keys(nodes).map((name) => [name, nodeFacts(probed(nodeParts(name, 4)))] as const);
+    const facts = Object.keys(nodes).map((name) => [name, parseNodeFacts(probeOutput(nodeParts(name, 4)))] as const);
     this.world = { ...healthyWorld(4, [m3]), nodes: Object.fromEntries(facts) };
   }
   get session(): Session {
@@ -108,12 +108,12 @@ class FlannelHosts {
       this.busy.delete(name);
       if (this.silent.has(name)) throw new Error(`${what} on ${name} failed: no SSH connection; last lines:\n  | x`);
       if (stdin !== undefined) this.#write(name);
-      if (script.includes("e3 member list")) return this.#said(probed(masterParts(0, 4)));
+      if (script.includes("e3 member list")) return this.#said(probeOutput(masterParts(0, 4)));
       if (!script.includes("restart")) return this.#said(script.includes("is-active") ? "active\n" : `${path}\0`);
       if (this.failing.has(name)) throw new Error(`restarting flanneld on ${name} failed: exit 1`);
       this.restarted.push(name);
       this.world = worldAfter(this.world, { do: "restart-flannel", host: name, title: "" });
-      return this.#said(script.includes("ignore-dependencies") ? this.#alone(name) : "");
+      return this.#said(script.includes("ignore-dependencies") ? this.#restartOutput(name) : "");
     };
     return { name, address, ask: run, run };
   }
@@ -130,11 +130,11 @@ class FlannelHosts {
     const edit = planFlannel(this.world, change).find((step) => step.do === "edit" && step.host === name);
     this.world = worldAfter(this.world, edit ?? assert.fail(`${name} has nothing to edit`));
   }
-  /** Returns the output of `restartAloneScript`. It reports a docker restart if the host is in `hurt`. */
-  #alone(name: string): string {
+  /** Returns the output of `flannelRestartScript`. It reports a docker restart if the host is in `hurt`. */
+  #restartOutput(name: string): string {
     const units = (flannelStart: number, docker: number) =>
       `Id=flanneld.service\nActiveState=active\nMainPID=${flannelStart}\n\nId=docker.service\nActiveState=active\nMainPID=${docker}\n`;
-    return probed({ before: units(1, 7), restart: ["", 0], after: units(2, this.hurt.has(name) ? 8 : 7) });
+    return probeOutput({ before: units(1, 7), restart: ["", 0], after: units(2, this.hurt.has(name) ? 8 : 7) });
   }
   #said(stdout: string) {
     return { code: 0, stdout, stderr: "", took: 1 };
@@ -221,7 +221,7 @@ describe("flannel on many nodes", () => {
     const hosts = new FlannelHosts(30);
     hosts.failing.add(node(1));
     const messages: string[] = [];
-    hosts.record = toldRecord(messages);
+    hosts.record = loggingRecord(messages);
     await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(
       messages.filter((line) => !line.includes("/")),
@@ -229,7 +229,7 @@ describe("flannel on many nodes", () => {
     );
     const full = new FlannelHosts(30);
     const refuse = () => assert.fail("no further step is begun");
-    const step: Unrecorded["step"] = (_place, { host }, work) =>
+    const step: FakeAuditRecord["step"] = (_place, { host }, work) =>
       host === node(4) ? Promise.resolve().then(refuse) : work();
     full.record = { ...silentRecord, require: refuse, step };
     const { message } = await failure(upOnHosts(full, adopted(full), newsOf(full)));

@@ -6,12 +6,13 @@ import { canSetState } from "../../../providers/cluster/haproxy/server-state.ts"
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
-import { haproxyText, removalPlanOf, swap, withBalancer, withMasterConfig } from "../../support/world.ts";
+import { haproxyText, removalPlanOf, replaceOrThrow, withBalancer, withHaproxyConfig } from "../../support/world.ts";
 import { changedText, onlyStep } from "../plan-helpers.ts";
 
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 
-const waiting = "# wait for the open connections to 192.168.55.21:8443, 60 s at most; what is left ends with the API";
+const waitComment =
+  "# wait for the open connections to 192.168.55.21:8443, 60 s at most; what is left ends with the API";
 
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
@@ -37,18 +38,18 @@ describe("retiring one of four masters", () => {
       assert.deepEqual(step.gone, [{ section, server: "master3" }]);
       assert.deepEqual(step.drain, admin ? step.gone : []);
       assert.deepEqual(step.commands, [
-        ...(admin ? ["set server atomic-openshift-api/master3 state drain", waiting] : []),
+        ...(admin ? ["set server atomic-openshift-api/master3 state drain", waitComment] : []),
         "/usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg",
         "systemctl reload haproxy",
-        ...(admin ? [] : [waiting]),
+        ...(admin ? [] : [waitComment]),
       ]);
       assert.deepEqual(step.peers, ["192.168.55.21:8443"]);
     }
   });
   it("verifies only the enabled servers of remaining masters as UP", () => {
     const more = (text: string) =>
-      `${swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")}    server      other 10.0.0.9:8443 check\n`;
-    const step = onlyStep(planBalancer(lb0)(withMasterConfig(world, lb0, more), change));
+      `${replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")}    server      other 10.0.0.9:8443 check\n`;
+    const step = onlyStep(planBalancer(lb0)(withHaproxyConfig(world, lb0, more), change));
     assert.ok(step.do === "balance");
     assert.deepEqual(
       step.up.map(({ server }) => server),
@@ -68,7 +69,7 @@ describe("when an earlier run did some or all of the work", () => {
 
   it("plans nothing if the server line is gone and haproxy already runs without it", () => {
     const done = withBalancer(
-      withMasterConfig(world, lb0, () => haproxyText(3, false)),
+      withHaproxyConfig(world, lb0, () => haproxyText(3, false)),
       lb0,
       ({ stats }) => ({
         ...(stats && { stats: stats.slice(0, 3) }),
@@ -81,7 +82,7 @@ describe("when an earlier run did some or all of the work", () => {
   it("reloads haproxy if the file is edited but the removed server is still active", () => {
     const step = onlyStep(
       planBalancer(lb0)(
-        withMasterConfig(world, lb0, () => haproxyText(3, false)),
+        withHaproxyConfig(world, lb0, () => haproxyText(3, false)),
         change,
       ),
     );
@@ -92,13 +93,13 @@ describe("when an earlier run did some or all of the work", () => {
     assert.equal(step.up.length, 3);
   });
   it("treats an edited file as done if haproxy has no statistics", () => {
-    const edited = withMasterConfig(world, lb0, () => haproxyText(3, false));
+    const edited = withHaproxyConfig(world, lb0, () => haproxyText(3, false));
     assert.deepEqual(planBalancer(lb0)(withBalancer(edited, lb0, { stats: undefined }), change), []);
   });
   it("does not keep reloading because of servers that come from a server-template", () => {
     const template = "\nbackend apps\n    server-template app 2 apps.example.com:80 check\n";
     const edited = withBalancer(
-      withMasterConfig(world, lb0, () => haproxyText(3, false) + template),
+      withHaproxyConfig(world, lb0, () => haproxyText(3, false) + template),
       lb0,
       ({ stats }) => ({
         stats: [
@@ -123,7 +124,7 @@ describe("the stats socket", () => {
       assert.deepEqual(step.commands, [
         "/usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg",
         "systemctl reload haproxy",
-        waiting,
+        waitComment,
       ]);
       const restart = planMasterConfig(state, change).find((step) => step.do === "restart-master");
       assert.equal(restart?.commands?.[1], `${lb1}: \`disabled\` on its server lines, reload`);
@@ -144,6 +145,6 @@ describe("the stats socket", () => {
       ["nbproc  10", false],
       ["# nbproc 2", true],
     ] as const)
-      assert.equal(facts(withMasterConfig(world, lb1, (text) => `global\n    ${line}\n${text}`)), entry, line);
+      assert.equal(facts(withHaproxyConfig(world, lb1, (text) => `global\n    ${line}\n${text}`)), entry, line);
   });
 });

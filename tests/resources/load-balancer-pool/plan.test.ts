@@ -12,8 +12,8 @@ import {
   isServerUp,
   peersOf,
   runtimeCommand,
-  serviceEdits,
-  switchableLines,
+  serverStateEdits,
+  toggleableApiLines,
 } from "../../../providers/cluster/haproxy/server-state.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { identityAtBalancer, isOutOfPool } from "../../../providers/engine/model/pools.ts";
@@ -22,7 +22,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type FileFacts, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { apiLines } from "../../../providers/formats/haproxy/edit.ts";
-import type { KnownLines } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../../providers/formats/haproxy/remembered-lines.ts";
 import { isServing } from "../../../providers/formats/haproxy/stats.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import {
@@ -37,11 +37,11 @@ import {
   master,
   masterAddress,
   removalPlanOf,
-  swap,
+  replaceOrThrow,
   unreachable,
   withBalancer,
   withMaster,
-  withMasterConfig,
+  withHaproxyConfig,
   worldAfter,
 } from "../../support/world.ts";
 
@@ -51,7 +51,7 @@ const api = (n: number) => ({ section, server: `master${n}` });
 type Balance = Step<"balance">;
 
 /** Returns the plan's only step, or undefined if the plan is empty. */
-function stepOf(world: World, change: Change, balancer = lb0, knownLines: KnownLines = {}): Balance | undefined {
+function stepOf(world: World, change: Change, balancer = lb0, knownLines: RecordedLines = {}): Balance | undefined {
   const [step, ...more] = planBalancer(balancer, knownLines)(world, change);
   assert.deepEqual(more, []);
   if (step === undefined) return undefined;
@@ -66,7 +66,7 @@ const factsOf = (world: World, balancer = lb0): BalancerFacts => {
 };
 const withFiles = (world: World, ...files: readonly FileFacts[]): World =>
   withBalancer(world, lb0, { config: new HaproxyConfig(files) });
-const withText = (world: World, text: string): World => withMasterConfig(world, lb0, () => text);
+const withText = (world: World, text: string): World => withHaproxyConfig(world, lb0, () => text);
 /** Returns the Change with some of the load balancer's settings replaced. */
 const declared = (change: Change, more: object): Change => ({
   ...change,
@@ -78,7 +78,7 @@ const declared = (change: Change, more: object): Change => ({
   },
 });
 /** Returns the configuration without the server line of master n. */
-const lacking = (n: number, text = haproxyText(4, false)): string =>
+const withoutServerLine = (n: number, text = haproxyText(4, false)): string =>
   text.replace(new RegExp(` {4}server {6}master${n} .*\n`), "");
 
 describe("a configuration in several files", () => {
@@ -132,7 +132,7 @@ describe("a lost server line of a remaining master", () => {
   const { world, change } = removalPlanOf(4, []);
   const leaves = removalPlanOf(4, [3]).change;
   const knownLines = rememberedLines(world, change, lb0, {});
-  const lost = withText(world, lacking(2));
+  const lost = withText(world, withoutServerLine(2));
 
   it("is restored byte for byte by an edit and a reload", () => {
     const step = planned(lost, change, lb0, knownLines);
@@ -150,14 +150,14 @@ describe("a lost server line of a remaining master", () => {
   });
   it("is restored with its custom options and a neighbouring comment", () => {
     const withLine = (text: string) =>
-      swap(
+      replaceOrThrow(
         text,
         "    server      master2 192.168.55.13:8443 check\n",
         "    # the one in the other room\n\tserver master2 192.168.55.13:8443  check weight 7\n",
       );
-    const before = withMasterConfig(world, lb0, withLine);
+    const before = withHaproxyConfig(world, lb0, withLine);
     const remembered = rememberedLines(before, change, lb0, {});
-    const gone = withMasterConfig(before, lb0, (text) => text.replace(/\tserver master2.*\n/, ""));
+    const gone = withHaproxyConfig(before, lb0, (text) => text.replace(/\tserver master2.*\n/, ""));
     assert.equal(planned(gone, change, lb0, remembered).edits[0]?.after, withLine(haproxyText(4, false)));
   });
   it("is not restored while the master is unreachable or its API is not ready", () => {
@@ -199,8 +199,8 @@ describe("a lost server line of a remaining master", () => {
   });
 
   describe("whose section is gone", () => {
-    const renamed = withMasterConfig(world, lb0, (text) =>
-      lacking(2, text).replaceAll("atomic-openshift-api", "mgmt8443"),
+    const renamed = withHaproxyConfig(world, lb0, (text) =>
+      withoutServerLine(2, text).replaceAll("atomic-openshift-api", "mgmt8443"),
     );
     it("does not block the run", () => {
       assert.equal(stepOf(renamed, change, lb0, knownLines), undefined);
@@ -221,7 +221,9 @@ describe("a lost server line of a remaining master", () => {
       assert.deepEqual(unrestorableLines(world, change, lb0, knownLines), []));
   });
   it("is restored under a free name and verified UP if its name now belongs to another host", () => {
-    const taken = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.13:8443", "192.168.55.99:8443"));
+    const taken = withHaproxyConfig(world, lb0, (text) =>
+      replaceOrThrow(text, "192.168.55.13:8443", "192.168.55.99:8443"),
+    );
     const { edits, up } = planned(taken, change, lb0, knownLines);
     assert.match(edits[0]?.after ?? "", /server +master4 192\.168\.55\.13:8443 check/);
     assert.deepEqual(up.map(({ server }) => server).sort(), ["master0", "master1", "master3", "master4"]);
@@ -234,7 +236,7 @@ describe("a lost server line of a remaining master", () => {
       const [of, text] = first ?? assert.fail();
       assert.deepEqual([of, others], ["/etc/haproxy/haproxy.cfg backend atomic-openshift-api", []]);
       assert.match(text, /^(?:~[0-9a-f]{4}\n){3} {4}server {6}master0 192\.168\.55\.8:8443 check\n/);
-      const far = withMasterConfig(world, lb0, (whole) => `${whole}\n    # 1\n    # 2\n    # 3\n    # 4\n`);
+      const far = withHaproxyConfig(world, lb0, (whole) => `${whole}\n    # 1\n    # 2\n    # 3\n    # 4\n`);
       const [lines = ""] = Object.values(rememberedLines(far, change, lb0, {}));
       assert.match(lines, /master3 192\.168\.55\.21:8443 check(?:\n~[0-9a-f]{4}){3}$/);
     });
@@ -242,12 +244,12 @@ describe("a lost server line of a remaining master", () => {
       assert.equal(rememberedLines(lost, change, lb0, knownLines), knownLines));
     it("keeps the previous lines if the file cannot be read or parsed", () => {
       assert.equal(rememberedLines(withFiles(world), change, lb0, knownLines), knownLines);
-      const odd = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.8:8443", "$MASTER0"));
+      const odd = withHaproxyConfig(world, lb0, (text) => replaceOrThrow(text, "192.168.55.8:8443", "$MASTER0"));
       assert.equal(rememberedLines(odd, change, lb0, knownLines), knownLines);
       assert.equal(rememberedLines({ ...world, balancers: {} }, change, lb0, knownLines), knownLines);
     });
     it("stores a new line once no line is missing", () => {
-      const more = withMasterConfig(world, lb0, (text) => `${text}backend b\n    server m0 192.168.55.8:8443\n`);
+      const more = withHaproxyConfig(world, lb0, (text) => `${text}backend b\n    server m0 192.168.55.8:8443\n`);
       assert.deepEqual(Object.keys(rememberedLines(more, change, lb0, knownLines)), [
         "/etc/haproxy/haproxy.cfg backend atomic-openshift-api",
         "/etc/haproxy/haproxy.cfg backend b",
@@ -260,7 +262,11 @@ describe("a lost server line of a remaining master", () => {
       assert.doesNotMatch(JSON.stringify(rememberedLines(quiet, retired, lb0, knownLines)), /master3/);
     });
     it("keeps a leaving host's lines in sections that list no other master", () => {
-      const changedWorld = withMasterConfig(world, lb0, (text) => `${text}backend b\n    server m3 192.168.55.21:80\n`);
+      const changedWorld = withHaproxyConfig(
+        world,
+        lb0,
+        (text) => `${text}backend b\n    server m3 192.168.55.21:80\n`,
+      );
       assert.match(JSON.stringify(rememberedLines(changedWorld, leaves, lb0, knownLines)), /backend b/);
     });
   });
@@ -298,7 +304,7 @@ describe("the runtime commands for haproxy", () => {
     assert.deepEqual(kinds(planned(world, change, lb0)), ["/usr/sbin/haproxy", "systemctl", "#"]);
   });
   it("waits for the connections to every address and port of the removed lines", () => {
-    const more = withMasterConfig(
+    const more = withHaproxyConfig(
       world,
       lb0,
       (text) =>
@@ -313,7 +319,9 @@ describe("the runtime commands for haproxy", () => {
     );
   });
   it("sends no runtime commands with nbproc 2, because each process has its own state", () => {
-    const two = withMasterConfig(world, lb1, (text) => swap(text, "    daemon\n", "    daemon\n    nbproc 2\n"));
+    const two = withHaproxyConfig(world, lb1, (text) =>
+      replaceOrThrow(text, "    daemon\n", "    daemon\n    nbproc 2\n"),
+    );
     const step = planned(two, change, lb1);
     assert.deepEqual(step.drain, []);
     assert.deepEqual(step.commands?.slice(0, 2), [checkCommand(factsOf(two, lb1)), "systemctl reload haproxy"]);
@@ -355,7 +363,7 @@ describe("host names on server lines", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const named = (address: string, aliases: Readonly<Record<string, readonly string[]>>) =>
     withBalancer(
-      withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.21:8443", `${address}:8443`)),
+      withHaproxyConfig(world, lb0, (text) => replaceOrThrow(text, "192.168.55.21:8443", `${address}:8443`)),
       lb0,
       { aliases },
     );
@@ -378,10 +386,10 @@ describe("host names on server lines", () => {
       );
   });
   it("accepts an unresolved name if the leaving host's line is known, or it belongs to another master or service", () => {
-    const more = (line: string) => withMasterConfig(world, lb0, (text) => `${text}    server x ${line}\n`);
+    const more = (line: string) => withHaproxyConfig(world, lb0, (text) => `${text}    server x ${line}\n`);
     for (const line of ["c.example.com:8443", "master-1.example.com:8443", "c.example.com:443"])
       assert.deepEqual(stepOf(more(line), change)?.gone, [api(3)], line);
-    const alone = withMasterConfig(world, lb0, (text) => `${text}\nbackend b\n    server x c.example.com:443\n`);
+    const alone = withHaproxyConfig(world, lb0, (text) => `${text}\nbackend b\n    server x c.example.com:443\n`);
     assert.deepEqual(stepOf(alone, change)?.gone, [api(3)]);
   });
   it("refuses a name that also resolves to other hosts, and reports the file and line", () =>
@@ -396,7 +404,7 @@ describe("host names on server lines", () => {
     ));
   it("ignores a name that resolves to several remaining hosts", () => {
     const state = withBalancer(
-      withMasterConfig(world, lb0, (text) => `${text}\nbackend all\n    server a all.example.com:8443\n`),
+      withHaproxyConfig(world, lb0, (text) => `${text}\nbackend all\n    server a all.example.com:8443\n`),
       lb0,
       { aliases: { "all.example.com": ["192.168.55.8", "192.168.55.12"] } },
     );
@@ -407,7 +415,7 @@ describe("host names on server lines", () => {
     const byName: Change = withLeaving(change, asMasters({ [master(3)]: "m3.example.com" }));
     const aliases = { "m3.example.com": ["192.168.55.21", "FD00::21"], "c.example.com": ["fd00:0::21"] };
     const state = withBalancer(
-      withMasterConfig(
+      withHaproxyConfig(
         world,
         lb0,
         (text) => `${text}\nbackend all\n    server a c.example.com:8443\n    server b 192.168.55.8:8443\n`,
@@ -437,8 +445,8 @@ describe("a restart disables only the API lines, but a retirement removes all of
     ...[0, 1, 3].map((n) => `    server a${n} ${masterAddress(n)} check`),
     "",
   ].join("\n");
-  const state = withMasterConfig(
-    withMasterConfig(world, lb0, (text) => text + more),
+  const state = withHaproxyConfig(
+    withHaproxyConfig(world, lb0, (text) => text + more),
     lb1,
     (text) => text + more,
   );
@@ -468,7 +476,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
     const alone = `backend etcd\n    server e0 ${masterAddress(0)}:2379 check\n`;
     assert.equal(
       describeTakeOut(
-        withMasterConfig(world, lb0, (text) => text + alone),
+        withHaproxyConfig(world, lb0, (text) => text + alone),
         lb0,
         master(0),
         change,
@@ -479,7 +487,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
     assert.throws(
       () =>
         describeTakeOut(
-          withMasterConfig(world, lb0, (text) => text + refused),
+          withHaproxyConfig(world, lb0, (text) => text + refused),
           lb0,
           master(0),
           change,
@@ -507,25 +515,25 @@ describe("detecting that a master is out of service", () => {
   ];
   for (const [text, out] of cases) it(text, () => assert.equal(isOutOfPool(status(text), change, lb0, master(1)), out));
   it("recognizes a line that this program disabled in the file", () => {
-    const off = withMasterConfig(world, lb0, (text) =>
-      swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled #openshift-masters"),
+    const off = withHaproxyConfig(world, lb0, (text) =>
+      replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled #openshift-masters"),
     );
     assert.equal(isOutOfPool(off, change, lb0, master(1)), true);
     assert.equal(isOutOfPool(off, change, lb0, master(0)), false);
   });
   it("neither disables nor re-enables a line that someone else disabled", () => {
-    const off = withMasterConfig(status("MAINT"), lb0, (text) =>
-      swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled"),
+    const off = withHaproxyConfig(status("MAINT"), lb0, (text) =>
+      replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled"),
     );
     assert.equal(isOutOfPool(off, change, lb0, master(1)), false);
     const facts = factsOf(off);
     const node = identityAtBalancer(facts, master(1), change);
-    assert.deepEqual([serviceEdits(lb0, facts, node, true), serviceEdits(lb0, facts, node, false)], [[], []]);
-    assert.deepEqual(switchableLines(facts.config, node), []);
+    assert.deepEqual([serverStateEdits(lb0, facts, node, true), serverStateEdits(lb0, facts, node, false)], [[], []]);
+    assert.deepEqual(toggleableApiLines(facts.config, node), []);
   });
   it("ignores a line with weight 0, and a line for a port other than the API's", () => {
-    const light = withMasterConfig(world, lb0, (text) =>
-      swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check weight 0"),
+    const light = withHaproxyConfig(world, lb0, (text) =>
+      replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check weight 0"),
     );
     // haproxy reports a server with weight 0 as DRAIN.
     const drained = withBalancer(light, lb0, ({ stats }) => ({
@@ -533,7 +541,7 @@ describe("detecting that a master is out of service", () => {
     }));
     assert.equal(isOutOfPool(drained, change, lb0, master(1)), false);
     assert.deepEqual(planned(drained, change).up, [api(0), api(2)]);
-    const etcd = withMasterConfig(
+    const etcd = withHaproxyConfig(
       world,
       lb0,
       (text) => `${text}backend e\n    server e1 192.168.55.12:2379 disabled\n`,

@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
-import { controllersAreLed } from "../../../providers/resources/master-config/apply-restart-api.ts";
-import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { awaitControllerLeaders } from "../../../providers/resources/master-config/apply-restart-api.ts";
+import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { leaderRowOf, rowsPart } from "../../support/oc-output.ts";
-import { master, probed, removalPlanOf } from "../../support/world.ts";
+import { master, probeOutput, removalPlanOf } from "../../support/world.ts";
 
 const { change } = removalPlanOf(4, [3]);
-const playedLeases = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
+const fakeLeases = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 const startTime = Date.now();
 
 /** @param renews returns a lease's current renewal time, in seconds since the start of the test */
@@ -20,13 +20,13 @@ function contextWithLeases(renews: (name: string, now: number) => number): {
   let asked = 0;
   const run = () => {
     asked += 1;
-    const rows = playedLeases.map((name) => {
+    const rows = fakeLeases.map((name) => {
       const renewTime = new Date(renews(name, (Date.now() - startTime) / 1000) * 1000).toISOString();
       return leaderRowOf(name, master(0), renewTime);
     });
     return Promise.resolve({
       code: 0,
-      stdout: probed({ leaders: rowsPart(...rows), leases: ["none", 1] }),
+      stdout: probeOutput({ leaders: rowsPart(...rows), leases: ["none", 1] }),
       stderr: "",
     });
   };
@@ -39,20 +39,20 @@ afterEach(() => mock.timers.reset());
 
 it("needs at most three queries if the leases are renewed every 2 s", async () => {
   const { context, asked } = contextWithLeases((_name, now) => now - (now % 2));
-  assert.equal(await withPlayedClock(() => controllersAreLed(context, master(1))), undefined);
+  assert.equal(await withFakeClock(() => awaitControllerLeaders(context, master(1))), undefined);
   assert.ok(asked() <= 4, `${asked()} questions`);
 });
 
 it("waits for a lease that is taken over after 20 s", async () => {
   const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" && now < 20 ? 0 : now));
-  assert.equal(await withPlayedClock(() => controllersAreLed(context, master(1))), undefined);
+  assert.equal(await withFakeClock(() => awaitControllerLeaders(context, master(1))), undefined);
   assert.ok(Date.now() - startTime >= 20_000);
 });
 
 it("fails after two minutes if a lease is never taken over, and reports what it saw", async () => {
   const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" ? 0 : now));
   assert.match(
-    await failureInNoTime(() => controllersAreLed(context, master(1))),
+    await failureWithFakeClock(() => awaitControllerLeaders(context, master(1))),
     /^the controllers are led before the API of master-1\.example\.com restarts: not so after 12\d s; last seen: the lease kube-scheduler is with master-0\.example\.com, which did not renew it for 12\d s$/,
   );
 });

@@ -7,12 +7,12 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import { replaceStops } from "../../../providers/remote/host/replace-script.ts";
+import { replaceFailures } from "../../../providers/remote/host/replace-script.ts";
 import { restartMaster } from "../../../providers/resources/master-config/apply-restart-api.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
-import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { leaderRowOf, rowsPart } from "../../support/oc-output.ts";
-import { master, probed, removalPlanOf } from "../../support/world.ts";
+import { master, probeOutput, removalPlanOf } from "../../support/world.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
 const plannedRestarts = planMasterConfig(world, change).filter((step) => step.do === "restart-master");
@@ -86,7 +86,7 @@ class RestartedApi {
       return `${pid}\n`;
     }
     const leaders = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
-    return probed({
+    return probeOutput({
       leaders: rowsPart(...leaders.map((name) => leaderRowOf(name, master(0), now))),
       leases: ["none", 1],
     });
@@ -98,20 +98,20 @@ afterEach(() => mock.timers.reset());
 
 it("the old process is never mistaken for the new one, even if it is ready", async () =>
   assert.match(
-    await failureInNoTime(() => new RestartedApi(oldApi).restart()),
+    await failureWithFakeClock(() => new RestartedApi(oldApi).restart()),
     /replaces the API's pod: not so after 12\d s; last seen: the old process still listens on port 8443; check/,
   ));
 
 it("finishes when a new process is ready, and stops querying the listener once that process answers", async () => {
   const api = new RestartedApi(oldApi, noApi, startingApi, newApi);
-  assert.equal(await withPlayedClock(() => api.restart()), undefined);
+  assert.equal(await withFakeClock(() => api.restart()), undefined);
   assert.ok(api.seconds >= 30 && api.seconds < 33, `after ${api.seconds} s`);
   assert.equal(api.listenerAskedAt.filter((seconds) => seconds >= 20).length, 1);
 });
 
 it("detects a new process that exits again", async () => {
   const api = new RestartedApi(startingApi, noApi, ["300", "ok 200"]);
-  assert.equal(await withPlayedClock(() => api.restart()), undefined);
+  assert.equal(await withFakeClock(() => api.restart()), undefined);
   assert.ok(api.listenerAskedAt.some((seconds) => seconds >= 20));
 });
 
@@ -119,20 +119,20 @@ const slowApi = (): RestartedApi => new RestartedApi(noApi, noApi, noApi, noApi,
 
 it("a slow start is not reported, even with an error in the log", async () => {
   const api = Object.assign(slowApi(), { log: "E0101 could not reach an aggregated server" });
-  await withPlayedClock(() => api.restart());
+  await withFakeClock(() => api.restart());
   assert.deepEqual([api.requests, api.shown], [["replacing"], []]);
 });
 
 it("an API that crashes is reported with its last log lines and the kubelet's back-off", async () => {
   const api = Object.assign(slowApi(), { log: "Error: no such file", backOffs: "10s\n20s\n" });
-  await withPlayedClock(() => api.restart());
+  await withFakeClock(() => api.restart());
   assert.equal(api.shown.length, 1);
   assert.match(api.shown.join(), /it said last: Error: no such file\n.* starts it again within 20 s/);
 });
 
 it("master-restart is used if the manifest cannot be replaced, and its back-off is not an error", async () => {
-  const api = Object.assign(slowApi(), { replacement: replaceStops.arrival.exit, backOffs: "1m20s\n" });
-  await withPlayedClock(() => api.restart());
+  const api = Object.assign(slowApi(), { replacement: replaceFailures.arrival.exit, backOffs: "1m20s\n" });
+  await withFakeClock(() => api.restart());
   assert.deepEqual(api.requests, ["replacing", "restarting"]);
   assert.match(
     api.shown.join("\n"),
@@ -142,6 +142,6 @@ it("master-restart is used if the manifest cannot be replaced, and its back-off 
 
 it("master-restart is not used if the manifest may have been replaced", async () => {
   const api = Object.assign(slowApi(), { replacement: "lost" as const });
-  assert.match(await failureInNoTime(() => api.restart()), /how much of it was done is unknown/);
+  assert.match(await failureWithFakeClock(() => api.restart()), /how much of it was done is unknown/);
   assert.deepEqual(api.requests, ["replacing"]);
 });

@@ -23,17 +23,17 @@ import {
   mastersOf,
   probedAt,
   startedAt,
-  swap,
+  replaceOrThrow,
   withFile,
   withMaster,
-  withMasterConfig,
+  withHaproxyConfig,
   worldAfter,
 } from "../../support/world.ts";
 import { briefSteps, changedText } from "../plan-helpers.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
-const led = (controllers: Record<string, string>): World => withCluster(world, { controllers });
+const withLeaseHolders = (controllers: Record<string, string>): World => withCluster(world, { controllers });
 
 describe("the order of the API restarts", () => {
   const restarts = (state: World) =>
@@ -43,7 +43,7 @@ describe("the order of the API restarts", () => {
   it("masters without controller leases restart first, and the master with the most leases last", () => {
     assert.deepEqual(
       order(
-        led({
+        withLeaseHolders({
           "kube-scheduler": "master-0",
           "kube-controller-manager": "master-0",
           "openshift-master-controllers": master(1),
@@ -52,7 +52,7 @@ describe("the order of the API restarts", () => {
       [master(2), master(1), master(0)],
     );
     assert.deepEqual(
-      restarts(led({ "kube-scheduler": "master-1" })).map(({ notes = [] }) => notes.join()),
+      restarts(withLeaseHolders({ "kube-scheduler": "master-1" })).map(({ notes = [] }) => notes.join()),
       ["", "", "after the others, since its controllers lead: kube-scheduler"],
     );
   });
@@ -60,13 +60,16 @@ describe("the order of the API restarts", () => {
     const declared = [master(0), master(1), master(2)];
     for (const state of [
       { ...world, cluster: { unreachable: "no route" } },
-      led({}),
-      led({ "kube-scheduler": master(3) }),
+      withLeaseHolders({}),
+      withLeaseHolders({ "kube-scheduler": master(3) }),
     ])
       assert.deepEqual(order(state), declared);
     const on = (state: World) => masterConfig.summarize(planMasterConfig(state, change), state, change).on;
-    assert.match(on(led({ "kube-scheduler": master(3) })), /one by one, their leader last, out of/);
-    assert.match(on(led({ "kube-scheduler": master(0) })), /^master-1, master-2, master-0, one by one, out of/);
+    assert.match(on(withLeaseHolders({ "kube-scheduler": master(3) })), /one by one, their leader last, out of/);
+    assert.match(
+      on(withLeaseHolders({ "kube-scheduler": master(0) })),
+      /^master-1, master-2, master-0, one by one, out of/,
+    );
   });
 });
 
@@ -136,10 +139,10 @@ describe("retiring one of four masters", () => {
 describe("when an earlier run did some or all of the work", () => {
   it("plans nothing if the files are edited and the APIs have restarted since then", () => {
     const done = [0, 1, 2].reduce(
-      (now_, n) =>
+      (current, n) =>
         withMaster(
           withFile(
-            withFile(now_, master(n), "masterConfig", () => masterConfigText(n, 3)),
+            withFile(current, master(n), "masterConfig", () => masterConfigText(n, 3)),
             master(n),
             "masterEnv",
             () => masterEnvText(3),
@@ -187,8 +190,8 @@ describe("when an earlier run did some or all of the work", () => {
     ));
   it("re-enables the only remaining master in its pools first, and restarts it without taking it out", () => {
     const { world: two, change: last } = removalPlanOf(2, [1]);
-    const out = withMasterConfig(two, lb0, (text) =>
-      swap(text, "192.168.55.8:8443 check", "192.168.55.8:8443 check disabled #openshift-masters"),
+    const out = withHaproxyConfig(two, lb0, (text) =>
+      replaceOrThrow(text, "192.168.55.8:8443 check", "192.168.55.8:8443 check disabled #openshift-masters"),
     );
     const steps = planMasterConfig(out, last);
     assert.deepEqual(briefSteps(steps), [
@@ -217,8 +220,8 @@ describe("when an earlier run did some or all of the work", () => {
   it("re-enables a server that an earlier run left disabled in the file", () =>
     assert.deepEqual(
       putBack(
-        withMasterConfig(edited, lb0, (text) =>
-          swap(
+        withHaproxyConfig(edited, lb0, (text) =>
+          replaceOrThrow(
             text,
             "master1 192.168.55.12:8443 check",
             "master1 192.168.55.12:8443 check disabled #openshift-masters",
@@ -256,8 +259,8 @@ describe("when an earlier run did some or all of the work", () => {
   it("needs no separate step to re-enable a master that is restarted anyway", () =>
     assert.equal(
       planMasterConfig(
-        withMasterConfig(world, lb0, (text) =>
-          swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled #openshift-masters"),
+        withHaproxyConfig(world, lb0, (text) =>
+          replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled #openshift-masters"),
         ),
         change,
       ).some((step) => step.do === "put-back"),

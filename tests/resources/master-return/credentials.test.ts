@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { lookAtCredentials } from "../../../providers/backup/collect-credentials.ts";
+import { collectCredentials } from "../../../providers/backup/collect-credentials.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { readArchivedFiles } from "../../../providers/backup/store/master-archives.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
@@ -35,7 +35,7 @@ cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
 }
 
 /** Finds the missing credentials of a host that has only a.key left. */
-async function missingOn(name: string, isLinked = false): ReturnType<typeof lookAtCredentials> {
+async function missingOn(name: string, isLinked = false): ReturnType<typeof collectCredentials> {
   const tree = new CredentialTree({ "/etc/origin/master/a.key": "secret\n" });
   if (isLinked) {
     renameSync(tree.path("/etc/origin/master"), tree.path("/etc/origin/moved"));
@@ -44,7 +44,7 @@ async function missingOn(name: string, isLinked = false): ReturnType<typeof look
   const session = { settings, archive: folder, host: () => tree.remote() };
   const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine: "ab" } as const;
   try {
-    return await lookAtCredentials(session as unknown as FactSource, name, returning, tree.root);
+    return await collectCredentials(session as unknown as FactSource, name, returning, tree.root);
   } finally {
     tree.remove();
   }

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, utimesSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { askForInventory } from "../../../providers/cluster/inventory/collect.ts";
+import { probeInventory } from "../../../providers/cluster/inventory/collect.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withReturning } from "../../../providers/engine/model/change-edits.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
@@ -27,7 +27,7 @@ test("the newest variables are moved back, and the variables of other hosts are 
   const back = { address: masterAddress(3), roles: ["master", "node"], left: "1", wasOut: true, machine: "" } as const;
   const change: Change = withReturning(changeWithout(3, []), { [master(3)]: back });
   const planned = async () => {
-    const inventory = await askForInventory(thisMachine, join(folder, "hosts"), "master-3");
+    const inventory = await probeInventory(thisMachine, join(folder, "hosts"), "master-3");
     return planInventoryReturn({ ...healthyWorld(4), inventory }, change);
   };
   const [step] = await planned();

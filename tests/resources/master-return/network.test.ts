@@ -14,8 +14,8 @@ import {
   checkPortsAndDns,
   prepareFirstStart,
 } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
-import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
-import { changeWithout, master, probed } from "../../support/world.ts";
+import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
+import { changeWithout, master, probeOutput } from "../../support/world.ts";
 
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
 afterEach(() => mock.timers.reset());
@@ -23,7 +23,7 @@ afterEach(() => mock.timers.reset());
 const sdn = { name: master(3), through: master(0) };
 
 /** @param answers the responses, keyed by part of a command's description; the last one in each list repeats */
-function play(answers: Record<string, (string | Error)[]>) {
+function fakeContextWith(answers: Record<string, (string | Error)[]>) {
   const [sent, notes]: [string[], string[]] = [[], []];
   const ask = (_script: string, { what }: CommandOptions) => {
     const [, list = []] = Object.entries(answers).find(([key]) => what.includes(key)) ?? [];
@@ -41,7 +41,7 @@ function play(answers: Record<string, (string | Error)[]>) {
 }
 
 const pod = (n: number, ready = "True"): string => `row&name=sdn-${n}&node=${master(n)}&condition=Ready+${ready}\n`;
-const pods = (...rows: string[]): string => probed({ sdn: [`${rows.join("")}end\n`, 0] });
+const pods = (...rows: string[]): string => probeOutput({ sdn: [`${rows.join("")}end\n`, 0] });
 const failure = (outcome: FailureOutcome) => new RemoteError({ host: master(3), what: "asking", outcome, seen: "cut" });
 
 describe("the CNI file", () => {
@@ -52,8 +52,8 @@ describe("the CNI file", () => {
   ];
   for (const [title, answers, commands] of cases)
     it(title, async () => {
-      const { context, sent } = play({ pods: answers });
-      assert.equal(await withPlayedClock(() => removeStaleCniFile(context, sdn)), undefined);
+      const { context, sent } = fakeContextWith({ pods: answers });
+      assert.equal(await withFakeClock(() => removeStaleCniFile(context, sdn)), undefined);
       assert.deepEqual(sent, commands);
     });
 });
@@ -61,8 +61,11 @@ describe("the CNI file", () => {
 describe("the wait for the network", () => {
   it("finishes once the pod is ready and has written the CNI file", async () => {
     const files = ["", "", "yes\n"];
-    const { context } = play({ pods: [pods(pod(0)), pods(pod(3, "False")), pods(pod(3))], "CNI file": files });
-    assert.equal(await withPlayedClock(() => awaitNetwork(context, sdn)), undefined);
+    const { context } = fakeContextWith({
+      pods: [pods(pod(0)), pods(pod(3, "False")), pods(pod(3))],
+      "CNI file": files,
+    });
+    assert.equal(await withFakeClock(() => awaitNetwork(context, sdn)), undefined);
     assert.deepEqual(files, ["yes\n"]);
   });
 
@@ -73,13 +76,13 @@ describe("the wait for the network", () => {
   ];
   for (const [title, listed, file, says] of cases)
     it(`does not accept ${title}`, async () => {
-      const { context } = play({ kubelet: ["yes\n"], pods: [listed], "CNI file": [file] });
-      assert.match(await failureInNoTime(() => awaitNetworkBeforeApi(context, sdn)), says);
+      const { context } = fakeContextWith({ kubelet: ["yes\n"], pods: [listed], "CNI file": [file] });
+      assert.match(await failureWithFakeClock(() => awaitNetworkBeforeApi(context, sdn)), says);
     });
 
   it("does not delay an API that the host's own kubelet needs", async () => {
-    const { context } = play({ kubelet: [""], pods: [pods(pod(0))] });
-    assert.equal(await withPlayedClock(() => awaitNetworkBeforeApi(context, sdn)), undefined);
+    const { context } = fakeContextWith({ kubelet: [""], pods: [pods(pod(0))] });
+    assert.equal(await withFakeClock(() => awaitNetworkBeforeApi(context, sdn)), undefined);
   });
 });
 
@@ -90,31 +93,31 @@ describe("the first start", () => {
 
   it("restarts NetworkManager once, and reconnects; a failed optional command is a note", async () => {
     const states = [unit("active", 1), unit("active", 1), failure("not-done"), unit("inactive", 1), unit("active", 2)];
-    const { context, sent, notes } = play({
+    const { context, sent, notes } = fakeContextWith({
       "checking NetworkManager": states,
       "restarting NetworkManager": [failure("unknown")],
       settings: ["success\nnote: tuned.service did not start\n"],
     });
-    assert.equal(await withPlayedClock(() => prepareFirstStart(context, master(3), first)), undefined);
+    assert.equal(await withFakeClock(() => prepareFirstStart(context, master(3), first)), undefined);
     assert.deepEqual([restarts(sent), states.length, notes], [1, 1, [`${master(3)}: tuned.service did not start`]]);
   });
 
   it("leaves an inactive NetworkManager alone", async () => {
-    const { context, sent } = play({ "checking NetworkManager": [unit("inactive", 0)] });
+    const { context, sent } = fakeContextWith({ "checking NetworkManager": [unit("inactive", 0)] });
     await prepareFirstStart(context, master(3), first);
     assert.deepEqual([restarts(sent), sent.length], [0, 2]);
   });
 
   it("stops if the machine does not come back", async () => {
-    const { context, sent } = play({ "checking NetworkManager": [unit("active", 1), failure("not-done")] });
-    assert.match(await failureInNoTime(() => prepareFirstStart(context, master(3), first)), /on its console/);
+    const { context, sent } = fakeContextWith({ "checking NetworkManager": [unit("active", 1), failure("not-done")] });
+    assert.match(await failureWithFakeClock(() => prepareFirstStart(context, master(3), first)), /on its console/);
     assert.match(sent.at(-1) ?? "", /restart NetworkManager/);
   });
 });
 
 describe("ports and DNS", () => {
   const notesAfter = async (ports: string | Error, names: string[]): Promise<string> => {
-    const { context, notes } = play({ ports: [ports], resolving: names });
+    const { context, notes } = fakeContextWith({ ports: [ports], resolving: names });
     await checkPortsAndDns(context, master(3), master(0));
     return notes.join("\n");
   };

@@ -7,22 +7,22 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { placeOnHost } from "../../../providers/backup/collect-credentials.ts";
-import { lookAtNewMachine } from "../../../providers/backup/new-machine/collect.ts";
+import { locateOnHost } from "../../../providers/backup/collect-credentials.ts";
+import { collectNewMachine } from "../../../providers/backup/new-machine/collect.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
-import { masterFacts } from "../../../providers/cluster/master/facts.ts";
-import { machineProbe, parseMissing } from "../../../providers/cluster/master/prerequisites.ts";
-import type { MachineSeen, MasterArchive } from "../../../providers/cluster/master/return-facts.ts";
+import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { prerequisitesProbe, parseMissingSoftware } from "../../../providers/cluster/master/prerequisites.ts";
+import type { NewMachineFacts, MasterArchive } from "../../../providers/cluster/master/return-facts.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
-import { knockScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
+import { portCheckScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
 import { unpackMaster } from "../../../providers/resources/master-return/new-machine/apply.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
-import { changeWithout, probed, sha256OfText } from "../../support/world.ts";
+import { changeWithout, probeOutput, sha256OfText } from "../../support/world.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "new-machine-")));
 const machine = "0123456789abcdef0123456789abcdef";
@@ -80,7 +80,7 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
 }
 
 /** Collects the facts of a machine that has no files, no OpenShift packages and no images. */
-function seenOn(name: string, hasMultipathConf = false): Promise<MachineSeen> {
+function collectEmptyMachine(name: string, hasMultipathConf = false): Promise<NewMachineFacts> {
   const own = `file 600 0 0 ${"0".repeat(64)}`;
   const files = (list: Buffer): string =>
     [...String(list).matchAll(/(\d+)\0([^\0]*)\0[^\0]*\0/g)]
@@ -88,17 +88,17 @@ function seenOn(name: string, hasMultipathConf = false): Promise<MachineSeen> {
       .join("");
   const ask = (_script: string, { stdin }: CommandOptions) =>
     Promise.resolve({
-      stdout: stdin ? files(stdin as Buffer) : probed({ packages: "bash-4.2-1.x86_64\n", images: "" }),
+      stdout: stdin ? files(stdin as Buffer) : probeOutput({ packages: "bash-4.2-1.x86_64\n", images: "" }),
     });
   const peer = {
-    ask: () => Promise.resolve({ stdout: probed({ daemonsets: ["end\n", 0] }) }),
+    ask: () => Promise.resolve({ stdout: probeOutput({ daemonsets: ["end\n", 0] }) }),
   } as unknown as RemoteHost;
   const session = { settings, archive: top } as FactSource;
-  return lookAtNewMachine(session, { name, ask } as unknown as RemoteHost, masterFacts(probed({})), [peer]);
+  return collectNewMachine(session, { name, ask } as unknown as RemoteHost, parseMasterFacts(probeOutput({})), [peer]);
 }
 
 async function archiveFor(name: string, hasMultipathConf = false): Promise<MasterArchive> {
-  const { archive } = await seenOn(name, hasMultipathConf);
+  const { archive } = await collectEmptyMachine(name, hasMultipathConf);
   return "unknown" in archive ? assert.fail(archive.unknown) : archive;
 }
 
@@ -115,7 +115,7 @@ describe("the archive", () => {
       [lacks.packages, lacks.images],
       ["yum install origin-node-3.11.0-1.el7.x86_64", ["docker pull r/cp:v3.11"]],
     );
-    const { facts } = await seenOn("a");
+    const { facts } = await collectEmptyMachine("a");
     assert.deepEqual([facts.disabledPods, facts.nodeService?.unit], [["apiserver.yaml", "etcd.yaml"], "origin-node"]);
     assert.equal(facts.trust.openshift[1], sha256OfText(pem));
   });
@@ -169,7 +169,7 @@ describe("the archive", () => {
   for (const [name, more, says] of cases)
     it(`is rejected: ${name}`, async () => {
       if (more !== undefined) await archived(name, 2025, more);
-      assert.match(JSON.stringify((await seenOn(name)).archive), says);
+      assert.match(JSON.stringify((await collectEmptyMachine(name)).archive), says);
     });
 });
 
@@ -234,7 +234,7 @@ describe("credentials", () => {
     shell(links, root);
     const entry: ArchiveEntry = { path, type: "file", mode: "0600", uid: 0, gid: 0, size: 0 };
     const host = connections.host({ name: "atomic", address: "127.0.0.1" });
-    return placeOnHost(host, [{ entry, bytes: Buffer.alloc(0) }], root);
+    return locateOnHost(host, [{ entry, bytes: Buffer.alloc(0) }], root);
   };
 
   it("follow Atomic Host's link from /root", async () => {
@@ -254,9 +254,9 @@ describe("credentials", () => {
 
 describe("packages and images", () => {
   const lacksOn = (tools: string, listed: string) =>
-    parseMissing(
+    parseMissingSoftware(
       shell(
-        `${tools}\n${machineProbe(["r/a:1", "r/b:1"], "r/pod:1").replace("/etc/crio/", "").replaceAll("timeout 20 ", "")}`,
+        `${tools}\n${prerequisitesProbe(["r/a:1", "r/b:1"], "r/pod:1").replace("/etc/crio/", "").replaceAll("timeout 20 ", "")}`,
       ),
       listed,
       ["r/a:1", "r/b:1"],
@@ -283,14 +283,14 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
     assert.deepEqual([packages, tool, images], ["apt-get install cri-o", "crictl", ["r/a:1", "r/pause:1"]]);
   });
 
-  it("rejects truncated output", () => assert.throws(() => parseMissing("", "", []), /did not list/));
+  it("rejects truncated output", () => assert.throws(() => parseMissingSoftware("", "", []), /did not list/));
 });
 
 it("distinguishes a port that accepts connections from a free port", async () => {
   const server = createServer((socket) => socket.destroy());
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as { port: number };
-  assert.equal(shell(knockScript("127.0.0.1", [port])), `${port} open\n`);
+  assert.equal(shell(portCheckScript("127.0.0.1", [port])), `${port} open\n`);
   await once(server.close(), "close");
-  assert.equal(shell(knockScript("127.0.0.1", [port])), `${port} free\n`);
+  assert.equal(shell(portCheckScript("127.0.0.1", [port])), `${port} free\n`);
 });

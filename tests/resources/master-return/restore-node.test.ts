@@ -5,9 +5,9 @@ import type { Session, StepContext } from "../../../providers/engine/lifecycle/s
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { restoreNode } from "../../../providers/resources/master-return/apply.ts";
-import { withPlayedClock } from "../../support/fake-clock.ts";
+import { withFakeClock } from "../../support/fake-clock.ts";
 import { jsonPart } from "../../support/oc-output.ts";
-import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
+import { changeWithout, clusterParts, master, probeOutput } from "../../support/world.ts";
 
 it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async (t) => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
@@ -19,13 +19,13 @@ it("waits for the HostSubnet, and puts back only the egress IPs that are still f
     const parts = what.includes("egress")
       ? { egress: jsonPart({ items: answers.shift() ?? [] }) }
       : clusterParts(4, []);
-    return Promise.resolve({ code: 0, stdout: probed(parts) });
+    return Promise.resolve({ code: 0, stdout: probeOutput(parts) });
   };
   const run = (script: string) => Promise.resolve(sent.push(script.replace(/.* oc /, "")));
   const change = changeWithout(4, []);
   const session = { host: () => ({ ask, run }), permit: () => Promise.resolve() } as unknown as Session;
   const context: StepContext = { session, change, learnt: noSharedFacts, say: (text) => said.push(text) };
-  const failure = await withPlayedClock(() =>
+  const failure = await withFakeClock(() =>
     restoreNode(context, {
       do: "restore-node",
       host: master(0),

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { afterEach, beforeEach, test } from "node:test";
 import { contentOfBackup } from "../../../providers/backup/apply-archive.ts";
-import { lookAtCredentials } from "../../../providers/backup/collect-credentials.ts";
+import { collectCredentials } from "../../../providers/backup/collect-credentials.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
@@ -78,7 +78,7 @@ async function retire(shell = "dash") {
   const files = await probeDestroyableFiles(host, destroyableCredentials(name, "/backup"), tree.root);
   await tree.run(destroyFilesScript(machine, files, tree.root), shell);
   const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine } as const;
-  const look = async () => ifKnown(await lookAtCredentials(context.session, name, returning, tree.root));
+  const look = async () => ifKnown(await collectCredentials(context.session, name, returning, tree.root));
   const restore = (missing: readonly string[] = []) =>
     restoreCredentials(context, { host: name, archive, paths: missing }, tree.root);
   return { paths, look, restore, said };

@@ -34,7 +34,7 @@ const until = async (holds: () => boolean): Promise<void> => {
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 };
-const isThere = (pid: number): boolean => existsSync(`/proc/${pid}`);
+const processExists = (pid: number): boolean => existsSync(`/proc/${pid}`);
 
 /** Starts a drain that takes the given number of seconds, and returns its remote process. */
 async function beginDrain(seconds: number) {
@@ -58,20 +58,20 @@ describe("a drain over ssh", () => {
   it("finishes while its standard input is still open", async () => {
     const { ended, pid } = await beginDrain(0.3);
     assert.equal(((await ended) as { code: number }).code, 0);
-    assert.equal(isThere(pid), false);
+    assert.equal(processExists(pid), false);
   });
   it("stops when the caller closes its standard input", async () => {
     const { alive, ended, pid } = await beginDrain(60);
     alive.end();
     assert.equal(((await ended) as { code: number }).code, 143);
-    assert.equal(isThere(pid), false);
+    assert.equal(processExists(pid), false);
   });
   it("stops on the host if the connection is lost, and its outcome is reported as unknown", async () => {
     const { ended, pid } = await beginDrain(60);
-    assert.equal(isThere(pid), true);
+    assert.equal(processExists(pid), true);
     sshd.cutConnections();
     const error = await ended;
     assert.ok(error instanceof RemoteError && error.outcome === "unknown", String(error));
-    await until(() => !isThere(pid));
+    await until(() => !processExists(pid));
   });
 });

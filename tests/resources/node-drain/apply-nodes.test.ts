@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { carryOutSteps } from "../../../providers/engine/lifecycle/apply-steps.ts";
+import { applyPlannedSteps } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
@@ -14,13 +14,13 @@ import type { Settings } from "../../../providers/formats/settings.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
-import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { workerAddresses, worldWithWorkers } from "../../support/nodes-world.ts";
 import { podRowOf, readyNodeRow, rowsPart } from "../../support/oc-output.ts";
-import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
+import { changeWithout, clusterParts, master, probeOutput } from "../../support/world.ts";
 
 /** A fake cluster. A drain takes 5 s, or runs until its timeout if the node is in `blocked`. */
-class PlayedNodes {
+class FakeNodes {
   readonly told: string[] = [];
   readonly drained = new Set<string>();
   readonly cordoned = new Set<string>();
@@ -33,7 +33,7 @@ class PlayedNodes {
     const ok = (stdout = ""): { code: number; stdout: string } => ({ code: 0, stdout });
     if (what === "asking what pods want")
       return ok(
-        probed({
+        probeOutput({
           pods: [
             `${this.rows()
               .map((row) => `row&namespace=${row}\n`)
@@ -59,7 +59,7 @@ class PlayedNodes {
   #cluster(): string {
     const names = Object.keys(workerAddresses);
     const pods = (name: string): string => (this.drained.has(name) ? "" : podRowOf(`demo/web-${name}`, "ReplicaSet"));
-    return probed({
+    return probeOutput({
       ...clusterParts(4, []),
       nodes: rowsPart(...names.map((name) => readyNodeRow(name, this.cordoned.has(name)))),
       ...Object.fromEntries(names.map((name) => [`pods:${name}`, rowsPart(pods(name))])),
@@ -88,7 +88,7 @@ class PlayedNodes {
       driver: sshDriver,
     } as unknown as Session;
     const steps = planDrain(worldWithWorkers(), withLeavingNodes(change));
-    return carryOutSteps(
+    return applyPlannedSteps(
       { session, change, learnt: noSharedFacts, say: nothing },
       { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },
       { begun: new Map(), done: new Set(), records: [], left: new Map() },
@@ -96,25 +96,25 @@ class PlayedNodes {
   }
 }
 
-let played: PlayedNodes;
+let played: FakeNodes;
 beforeEach(() => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
-  played = new PlayedNodes();
+  played = new FakeNodes();
 });
 afterEach(() => mock.timers.reset());
 
-const drainsTold = (): string[] => played.told.filter((what) => what.startsWith("drain"));
+const drainCommands = (): string[] => played.told.filter((what) => what.startsWith("drain"));
 
 describe("the drains of several nodes", () => {
   it("run in parallel within a wave, and the next wave waits", async () => {
-    assert.equal(await withPlayedClock(() => played.retire(["node-1", "node-2", "node-3"], { atOnce: 3 })), undefined);
-    assert.deepEqual(drainsTold().slice(0, 2), ["draining node-1", "draining node-3"]);
-    assert.deepEqual(drainsTold().slice(4), ["draining node-2", "drained node-2"]);
+    assert.equal(await withFakeClock(() => played.retire(["node-1", "node-2", "node-3"], { atOnce: 3 })), undefined);
+    assert.deepEqual(drainCommands().slice(0, 2), ["draining node-1", "draining node-3"]);
+    assert.deepEqual(drainCommands().slice(4), ["draining node-2", "drained node-2"]);
   });
 
   it("continue after a blocked drain, and then report which nodes are drained", async () => {
     played.blocked = ["node-1"];
-    const message = await failureInNoTime(() => played.retire(["infra-1", "node-1", "node-3"]));
+    const message = await failureWithFakeClock(() => played.retire(["infra-1", "node-1", "node-3"]));
     assert.deepEqual([...played.drained], ["infra-1", "node-3"]);
     assert.match(
       message,
@@ -126,7 +126,7 @@ describe("the drains of several nodes", () => {
   it("uncordon a blocked node with put-back, after all other drains have finished", async () => {
     played.blocked = ["node-1"];
     assert.match(
-      await failureInNoTime(() => played.retire(["node-1", "node-3"], { blocked: "put-back" })),
+      await failureWithFakeClock(() => played.retire(["node-1", "node-3"], { blocked: "put-back" })),
       /node-1 is schedulable again/,
     );
     assert.deepEqual(played.told.slice(-2), ["drained node-3", "making node-1 schedulable again"]);
@@ -134,9 +134,9 @@ describe("the drains of several nodes", () => {
 
   it("do not evict an application's last pod until its previously evicted pod is ready", async () => {
     played.rows = () => ["demo&owner=ReplicationController+web&is=Ready+True+", "demo&owner=ReplicationController+web"];
-    const message = await failureInNoTime(() => played.retire(["node-1", "node-2"]));
+    const message = await failureWithFakeClock(() => played.retire(["node-1", "node-2"]));
     assert.match(message, /not drained: node-2\.\n.*\n.*demo\/web has 1 of 2 ready/);
-    assert.deepEqual(drainsTold(), ["draining node-1", "drained node-1"]);
+    assert.deepEqual(drainCommands(), ["draining node-1", "drained node-1"]);
   });
 });
 
@@ -149,14 +149,14 @@ describe("a router pod that has no host left", () => {
       const second = (asked += 1) < 3 ? router : `${router}&is=PodScheduled+False+Unschedulable`;
       return [`${router}&node=infra-0`, ...(played.told.at(-1)?.startsWith("scale") ? [] : [second])];
     };
-    assert.equal(await withPlayedClock(() => played.retire(["infra-1"])), undefined);
+    assert.equal(await withFakeClock(() => played.retire(["infra-1"])), undefined);
     assert.equal(played.told.at(-1), "scale deploymentconfig/router -n default '--current-replicas=2' '--replicas=1'");
     assert.equal(asked, 4);
   });
 
   it("is kept if the scheduler finds a host for it", async () => {
     played.rows = () => [`${router}&node=infra-0`, `${router}&node=${master(0)}`];
-    assert.equal(await withPlayedClock(() => played.retire(["infra-1"])), undefined);
+    assert.equal(await withFakeClock(() => played.retire(["infra-1"])), undefined);
     assert.equal(played.told.at(-1), "drained infra-1");
   });
 });

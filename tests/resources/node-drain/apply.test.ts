@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
-import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
-import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
@@ -21,7 +21,7 @@ import { deleteFinishedPods, drainNode } from "../../../providers/resources/node
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { deleteNode } from "../../../providers/resources/node-removal/apply.ts";
 import { planNodeRemoval } from "../../../providers/resources/node-removal/plan.ts";
-import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { jsonPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   balancerParts,
@@ -31,7 +31,7 @@ import {
   master,
   masterParts,
   mastersOf,
-  probed,
+  probeOutput,
   removalPlanOf,
   unreachable,
   withMaster,
@@ -48,7 +48,7 @@ pod/web-1
 `;
 
 /** A fake cluster with load balancers, which records every command that it receives. */
-class Played {
+class FakeDrainCluster {
   left = pods.web1 + pods.sdn;
   cordoned = false;
   allowed = 0;
@@ -79,26 +79,29 @@ class Played {
     const seen = healthyWorld(4);
     return {
       ...seen,
-      hosts: Object.fromEntries(Object.keys(mastersOf(4)).map((name, n) => [name, masterFacts(this.#master(n))])),
+      hosts: Object.fromEntries(Object.keys(mastersOf(4)).map((name, n) => [name, parseMasterFacts(this.#master(n))])),
       balancers: Object.fromEntries(
-        [lb0, lb1].map((lb) => [lb, balancerFacts(this.#balancer(lb), "/etc/haproxy/haproxy.cfg")]),
+        [lb0, lb1].map((lb) => [lb, parseBalancerFacts(this.#balancer(lb), "/etc/haproxy/haproxy.cfg")]),
       ),
-      cluster: clusterFacts(this.#cluster()),
+      cluster: parseClusterFacts(this.#cluster()),
       knownLines: this.knownLines,
     };
   }
   knownLines = Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(healthyWorld(4), change, lb, {})]));
 
   #master(n: number): string {
-    return probed({ ...masterParts(n, 4), ...(n === 3 && !this.apiReady ? { ready: "healthz/ready\n\n000\n" } : {}) });
+    return probeOutput({
+      ...masterParts(n, 4),
+      ...(n === 3 && !this.apiReady ? { ready: "healthz/ready\n\n000\n" } : {}),
+    });
   }
   #balancer(lb: string): string {
     const text = this.files.get(lb) ?? "";
-    return probed({ ...balancerParts(lb, text.includes("master3 ") ? 4 : 3), "config:1": text });
+    return probeOutput({ ...balancerParts(lb, text.includes("master3 ") ? 4 : 3), "config:1": text });
   }
   #cluster(): string {
     const nodes = Object.keys(mastersOf(4)).map((name) => readyNodeRow(name, name === node && this.cordoned));
-    return probed({ ...clusterParts(4, []), nodes: rowsPart(...nodes), [`pods:${node}`]: rowsPart(this.left) });
+    return probeOutput({ ...clusterParts(4, []), nodes: rowsPart(...nodes), [`pods:${node}`]: rowsPart(this.left) });
   }
   #budgetsNow(): string {
     const items = this.budgets.map((name) => ({
@@ -108,7 +111,7 @@ class Played {
       status: { disruptionsAllowed: this.allowed, currentHealthy: 2, desiredHealthy: 2, expectedPods: 2 },
     }));
     const labels = this.left.includes("web-1") ? rowOf({ namespace: "demo", name: "web-1", label: "app web" }) : "";
-    return probed({ budgets: jsonPart({ items }), [`pods:${node}`]: rowsPart(labels) });
+    return probeOutput({ budgets: jsonPart({ items }), [`pods:${node}`]: rowsPart(labels) });
   }
 
   async run(
@@ -182,59 +185,59 @@ const withBlockedDrain = (blocked: "leave" | "put-back"): Change => ({
   settings: { ...change.settings, drain: { atOnce: 1, timeout: 300, blocked } },
 });
 /** Applies all planned steps in order, as NodeDrain does. */
-async function carriedOut(played: Played, of: Change): Promise<void> {
-  for (const step of planDrain(played.world, of)) {
-    if (step.do === "cordon") await cordonNode(played.context(of), step);
-    if (step.do === "delete-finished") await deleteFinishedPods(played.context(of), step);
-    if (step.do === "drain") await drainNode(played.context(of), step);
+async function applyDrainPlan(fake: FakeDrainCluster, of: Change): Promise<void> {
+  for (const step of planDrain(fake.world, of)) {
+    if (step.do === "cordon") await cordonNode(fake.context(of), step);
+    if (step.do === "delete-finished") await deleteFinishedPods(fake.context(of), step);
+    if (step.do === "drain") await drainNode(fake.context(of), step);
   }
 }
-const planned = (played: Played, of: Change): AppliedDrain => {
-  const step = planDrain(played.world, of).find((step) => step.do === "drain");
+const planned = (fake: FakeDrainCluster, of: Change): AppliedDrain => {
+  const step = planDrain(fake.world, of).find((step) => step.do === "drain");
   return step ?? assert.fail("no drain is planned");
 };
 
-let playedCluster: Played;
+let fakeCluster: FakeDrainCluster;
 beforeEach(() => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
-  playedCluster = new Played();
+  fakeCluster = new FakeDrainCluster();
 });
 afterEach(() => mock.timers.reset());
 
 describe("a successful drain", () => {
   it("verifies that no evictable pod is left, and keeps DaemonSet pods", async () => {
-    playedCluster.drains = () => {
-      playedCluster.left = pods.sdn;
+    fakeCluster.drains = () => {
+      fakeCluster.left = pods.sdn;
       return Promise.resolve({ code: 0, stdout: "pod/web-1 evicted\n" });
     };
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
-    assert.deepEqual(playedCluster.told, [
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
+    assert.deepEqual(fakeCluster.told, [
       `${master(0)}: making ${node} unschedulable`,
       `${master(0)}: draining ${node}`,
     ]);
-    assert.deepEqual(planDrain(playedCluster.world, change), []);
+    assert.deepEqual(planDrain(fakeCluster.world, change), []);
   });
   it("waits for pods that are still terminating after oc has exited", async () => {
-    playedCluster.drains = () => {
-      setTimeout(() => (playedCluster.left = pods.sdn), 20_000);
+    fakeCluster.drains = () => {
+      setTimeout(() => (fakeCluster.left = pods.sdn), 20_000);
       return Promise.resolve({ code: 0, stdout: "" });
     };
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     assert.match(
-      playedCluster.said.join("\n"),
+      fakeCluster.said.join("\n"),
       /nothing left to move on master-3\.example\.com: 1\d s so far, at most 60; seen: demo\/web-1/,
     );
   });
   it("reports the remaining pods and the reasons every 15 s, and continues when the PDB allows it", async () => {
-    playedCluster.drains = async () => {
+    fakeCluster.drains = async () => {
       await new Promise((resolve) => setTimeout(resolve, 40_000));
-      playedCluster.left = pods.sdn;
+      fakeCluster.left = pods.sdn;
       return { code: 0, stdout: "" };
     };
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
-    assert.equal(playedCluster.said.length, 2);
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
+    assert.equal(fakeCluster.said.length, 2);
     assert.match(
-      playedCluster.said[0] ?? "",
+      fakeCluster.said[0] ?? "",
       /^draining master-3\.example\.com: 1[5-7] s so far, at most 300; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\)$/,
     );
   });
@@ -245,51 +248,51 @@ describe("finished pods", () => {
     podRowOf("demo/job-1", "Job job", { emptyDir: "", phase: "Succeeded", uid: "u1" }) +
     podRowOf("shop/old", "ReplicaSet old", { emptyDir: "", phase: "Failed", uid: "u2" });
   beforeEach(() => {
-    playedCluster.drains = () => {
-      playedCluster.left = playedCluster.left.replace(pods.web1, "");
+    fakeCluster.drains = () => {
+      fakeCluster.left = fakeCluster.left.replace(pods.web1, "");
       return Promise.resolve({ code: 0, stdout: "" });
     };
   });
 
   it("are deleted before the drain, one namespace at a time, and the deletion is verified", async () => {
-    playedCluster.left += ended;
-    playedCluster.deletes = (script) =>
-      playedCluster.left
+    fakeCluster.left += ended;
+    fakeCluster.deletes = (script) =>
+      fakeCluster.left
         .split("\n")
         .filter((row) => !/&uid=u\d/.test(row) || !script.includes(row.replace(/.*&name=([^&]*).*&uid=/, "$1/")))
         .join("\n");
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     const deletion = `${master(0)}: deleting finished pods of ${node}`;
-    assert.deepEqual(playedCluster.told.slice(1), [deletion, deletion, `${master(0)}: draining ${node}`]);
-    assert.doesNotMatch(playedCluster.left, /u\d/);
+    assert.deepEqual(fakeCluster.told.slice(1), [deletion, deletion, `${master(0)}: draining ${node}`]);
+    assert.doesNotMatch(fakeCluster.left, /u\d/);
   });
   it("are reported if they cannot be deleted, and the drain is still tried", async () => {
-    playedCluster.left += ended;
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    fakeCluster.left += ended;
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     assert.match(
-      playedCluster.said.join("\n"),
+      fakeCluster.said.join("\n"),
       /^the finished pods of master-3\.example\.com are gone: not so after 6\d s; last seen: demo\/job-1, shop\/old; the drain is tried all the same$/m,
     );
-    assert.equal(playedCluster.told.at(-1), `${master(0)}: draining ${node}`);
+    assert.equal(fakeCluster.told.at(-1), `${master(0)}: draining ${node}`);
   });
   it("nothing is drained if Pulumi has exited", async () => {
-    playedCluster.left += ended;
-    playedCluster.deletes = () => {
-      playedCluster.dead = true;
-      return playedCluster.left;
+    fakeCluster.left += ended;
+    fakeCluster.deletes = () => {
+      fakeCluster.dead = true;
+      return fakeCluster.left;
     };
-    assert.equal(await failureInNoTime(() => carriedOut(playedCluster, change)), "pulumi is gone");
+    assert.equal(await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change)), "pulumi is gone");
   });
   it("are left to the drain if they were replaced meanwhile", async () => {
-    playedCluster.left += ended;
-    playedCluster.deletes = () => pods.sdn + podRowOf("demo/job-1", "Job job", { phase: "Succeeded", uid: "u9" });
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    fakeCluster.left += ended;
+    fakeCluster.deletes = () => pods.sdn + podRowOf("demo/job-1", "Job job", { phase: "Succeeded", uid: "u9" });
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
   });
 });
 
 describe("a blocked drain without a rollback", () => {
   it("reports the pod, the PDB, the master's state and how to continue or roll back, and changes nothing more", async () => {
-    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
       /^draining master-3\.example\.com is blocked after 30\d s; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\); etcd was not touched, and nothing that comes later was done\.$/m,
@@ -303,23 +306,23 @@ describe("a blocked drain without a rollback", () => {
       /^To go on: remove what blocks and run `pulumi up` again\. To keep master-3\.example\.com: oc adm uncordon master-3\.example\.com; then put its server lines back on lb-0\.example\.com, lb-1\.example\.com .*; then put its line back into openshift-masters:masters/m,
     );
     assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
-    assert.deepEqual(playedCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
+    assert.deepEqual(fakeCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
   });
   it("lists only the remaining pods after a partial drain", async () => {
-    playedCluster.left = pods.web1 + podRowOf("demo/web-2", "ReplicaSet");
-    playedCluster.drains = () => {
-      playedCluster.left = pods.web1;
-      return playedCluster.blocked();
+    fakeCluster.left = pods.web1 + podRowOf("demo/web-2", "ReplicaSet");
+    fakeCluster.drains = () => {
+      fakeCluster.left = pods.web1;
+      return fakeCluster.blocked();
     };
-    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(message, /still there: demo\/web-1 \(/);
     assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
   });
   it("does not call an immediate failure blocked, and escapes and truncates the output of oc", async () => {
-    playedCluster.budgets = ["web", "all"];
-    playedCluster.drains = () =>
+    fakeCluster.budgets = ["web", "all"];
+    fakeCluster.drains = () =>
       Promise.resolve({ code: 1, stdout: `${"x\n".repeat(5000)}error: \x1b[2J${"y".repeat(5000)}\n` });
-    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
       /^draining master-3\.example\.com failed after \d s; still there: demo\/web-1 \(the budgets demo\/web and demo\/all select it, which the eviction API refuses for ever\)/,
@@ -328,13 +331,13 @@ describe("a blocked drain without a rollback", () => {
     assert.ok(message.length < 4000, `${message.length}`);
   });
   it("does not succeed if a pod comes back or never terminates", async () => {
-    playedCluster.drains = () => Promise.resolve({ code: 0, stdout: "" });
-    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    fakeCluster.drains = () => Promise.resolve({ code: 0, stdout: "" });
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(message, /^draining .* failed after 6\d s; still there: demo\/web-1/);
     assert.match(message, /nothing left to move on master-3\.example\.com: not so after 6\d s/);
   });
   it("queries and reports the current state after a lost connection", async () => {
-    playedCluster.drains = () =>
+    fakeCluster.drains = () =>
       Promise.reject(
         new RemoteError({
           host: master(0),
@@ -343,13 +346,13 @@ describe("a blocked drain without a rollback", () => {
           seen: "the connection was lost (ECONNRESET)",
         }),
       );
-    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(message, /still there: demo\/web-1/);
     assert.match(message, /the connection was lost \(ECONNRESET\); how much of it was done is unknown/);
   });
   it("succeeds if the command's result was lost but no pod is left", async () => {
-    playedCluster.drains = () => {
-      playedCluster.left = pods.sdn;
+    fakeCluster.drains = () => {
+      fakeCluster.left = pods.sdn;
       return Promise.reject(
         new RemoteError({
           host: master(0),
@@ -359,29 +362,29 @@ describe("a blocked drain without a rollback", () => {
         }),
       );
     };
-    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, withBlockedDrain("put-back"))), undefined);
-    assert.deepEqual(playedCluster.told, [
+    assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, withBlockedDrain("put-back"))), undefined);
+    assert.deepEqual(fakeCluster.told, [
       `${master(0)}: making ${node} unschedulable`,
       `${master(0)}: draining ${node}`,
     ]);
-    assert.match(playedCluster.said.join("\n"), /the answer to the drain was lost .*; asking what is left on master-3/);
+    assert.match(fakeCluster.said.join("\n"), /the answer to the drain was lost .*; asking what is left on master-3/);
   });
   it("stops the drain by closing its input if Pulumi has exited, and does nothing else", async () => {
     let endedAfter = 0;
     const began = Date.now();
-    playedCluster.drains = async (ended) => {
-      setTimeout(() => (playedCluster.dead = true), 5000);
+    fakeCluster.drains = async (ended) => {
+      setTimeout(() => (fakeCluster.dead = true), 5000);
       await ended;
       endedAfter = Date.now() - began;
       return { code: 143, stdout: "" };
     };
-    const step = planned(playedCluster, withBlockedDrain("put-back"));
+    const step = planned(fakeCluster, withBlockedDrain("put-back"));
     assert.equal(
-      await failureInNoTime(() => drainNode(playedCluster.context(withBlockedDrain("put-back")), step)),
+      await failureWithFakeClock(() => drainNode(fakeCluster.context(withBlockedDrain("put-back")), step)),
       "pulumi is gone",
     );
     assert.ok(endedAfter > 4000 && endedAfter < 10_000, `${endedAfter}`);
-    assert.deepEqual(playedCluster.told, [`${master(0)}: draining ${node}`]);
+    assert.deepEqual(fakeCluster.told, [`${master(0)}: draining ${node}`]);
   });
 });
 
@@ -389,26 +392,26 @@ describe("a blocked drain with a rollback", () => {
   const of = withBlockedDrain("put-back");
 
   it("uncordons the Node, restores and verifies the same server lines, and the next run removes them again", async () => {
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.deepEqual(
-      [...playedCluster.files],
+      [...fakeCluster.files],
       [lb0, lb1].map((lb) => [lb, haproxyText(4, lb === lb1)]),
     );
-    assert.equal(playedCluster.cordoned, false);
+    assert.equal(fakeCluster.cordoned, false);
     assert.match(message, /^draining .* is blocked after 30\d s; still there: demo\/web-1 .*etcd was not touched/);
     assert.match(message, /^master-3\.example\.com is schedulable again\.$/m);
     for (const lb of [lb0, lb1])
       assert.match(message, new RegExp(`^${lb}: ${node} is back in its pools, proved UP\\.$`, "m"));
     assert.deepEqual(
-      playedCluster.told.filter((message) => /(?:loading|schedulable again)/.test(message)),
+      fakeCluster.told.filter((message) => /(?:loading|schedulable again)/.test(message)),
       [
         `${master(0)}: making ${node} schedulable again`,
         ...[lb0, lb1].map((lb) => `${lb}: loading and proving haproxy`),
       ],
     );
     const next = [
-      ...[lb0, lb1].flatMap((lb) => planBalancer(lb, playedCluster.knownLines[lb])(playedCluster.world, of)),
-      ...planDrain(playedCluster.world, of),
+      ...[lb0, lb1].flatMap((lb) => planBalancer(lb, fakeCluster.knownLines[lb])(fakeCluster.world, of)),
+      ...planDrain(fakeCluster.world, of),
     ];
     assert.deepEqual(
       next.map((step) => step.do),
@@ -416,8 +419,8 @@ describe("a blocked drain with a rollback", () => {
     );
   });
   it("makes only the changes that the plan listed", async () => {
-    const named = (planned(playedCluster, of).commands ?? []).join("\n");
-    await failureInNoTime(() => carriedOut(playedCluster, of));
+    const named = (planned(fakeCluster, of).commands ?? []).join("\n");
+    await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     for (const lb of [lb0, lb1])
       assert.match(
         named,
@@ -427,14 +430,14 @@ describe("a blocked drain with a rollback", () => {
     assert.match(named, /master-3\.example\.com: controller\.yaml back from disabled\//);
   });
   it("starts the controllers again, and reports that", async () => {
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
-    assert.equal(playedCluster.told.at(-1), `${node}: moving controller.yaml back`);
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
+    assert.equal(fakeCluster.told.at(-1), `${node}: moving controller.yaml back`);
     assert.match(message, /^master-3\.example\.com runs its controllers again\.$/m);
     assert.doesNotMatch(message, /by hand/);
   });
   it("does not report controllers as running if they fail to start", async () => {
-    playedCluster.controllers.start = false;
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    fakeCluster.controllers.start = false;
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.match(
       message,
       /^master-3\.example\.com does NOT run its controllers again: .*port 8444 open: .*nothing listens/m,
@@ -442,48 +445,48 @@ describe("a blocked drain with a rollback", () => {
     assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back/);
   });
   it("does not uncordon a Node that was unschedulable before this run, and reports that", async () => {
-    playedCluster.cordoned = true;
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
-    assert.equal(playedCluster.cordoned, true);
+    fakeCluster.cordoned = true;
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
+    assert.equal(fakeCluster.cordoned, true);
     assert.match(message, /^master-3\.example\.com stays unschedulable, as it was before this run/m);
   });
   it("restores the other load balancer if one fails, and reports the result for each", async () => {
-    playedCluster.reload = (lb) =>
+    fakeCluster.reload = (lb) =>
       lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.match(message, /^lb-0\.example\.com: NOT put back: /m);
     assert.match(message, /atomic-openshift-api\/master3 is DOWN/);
-    assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
+    assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back, then put the line back/);
     assert.match(message, /^lb-1\.example\.com: master-3\.example\.com is back in its pools, proved UP\.$/m);
   });
   it("changes no file if no server lines were stored, and reports that", async () => {
-    playedCluster.knownLines = { ...playedCluster.knownLines, [lb0]: {} };
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
-    assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
+    fakeCluster.knownLines = { ...fakeCluster.knownLines, [lb0]: {} };
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
+    assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
       /^lb-0\.example\.com: master-3\.example\.com is NOT put back: where its lines stood is not remembered\. It stays out of its pools; put its lines back by hand\.$/m,
     );
   });
   it("does not restore a master whose API does not answer", async () => {
-    playedCluster.apiReady = false;
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    fakeCluster.apiReady = false;
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.deepEqual(
-      [...playedCluster.files],
+      [...fakeCluster.files],
       [lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]),
     );
     assert.match(message, /is NOT put back: its API is not ready \(\/healthz\/ready: HTTP no answer\)/);
   });
   it("changes nothing more and reports no success if Pulumi exits during the rollback", async () => {
-    playedCluster.reload = () => {
-      playedCluster.dead = true;
+    fakeCluster.reload = () => {
+      fakeCluster.dead = true;
       return { code: 0, stdout: "" };
     };
-    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
-    assert.equal(playedCluster.files.get(lb1), haproxyText(3, true));
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
+    assert.equal(fakeCluster.files.get(lb1), haproxyText(3, true));
     assert.match(message, /^lb-1\.example\.com: NOT put back: pulumi is gone/m);
-    assert.equal(playedCluster.controllers.run, false);
+    assert.equal(fakeCluster.controllers.run, false);
     assert.match(
       message,
       /does NOT run its controllers again: pulumi is gone\. There, move controller\.yaml from \S+\/disabled back to \S+\/pods\.$/m,
@@ -495,23 +498,23 @@ describe("a Node is deleted only after its etcd member is removed", () => {
   const step =
     planNodeRemoval(healthyWorld(4, [node]), change).find((step) => step.do === "delete-node") ?? assert.fail();
   const context = (state: World): StepContext => {
-    const { session, ...rest } = playedCluster.context();
+    const { session, ...rest } = fakeCluster.context();
     return { ...rest, session: Object.assign(session, { look: () => Promise.resolve({ world: state, change }) }) };
   };
   it("refuses while etcd still lists the member", async () => {
     assert.match(
-      await failureInNoTime(() => deleteNode(context(playedCluster.world), step)),
+      await failureWithFakeClock(() => deleteNode(context(fakeCluster.world), step)),
       /^the Node master-3\.example\.com is not deleted: master-0\.example\.com says that it is still the etcd member ed4f0efd277d7599; run/,
     );
-    assert.deepEqual(playedCluster.told, []);
+    assert.deepEqual(fakeCluster.told, []);
   });
   it("refuses if no host can list the members", async () => {
     const silent = [0, 1, 2].reduce(
       (state, n) => withMaster(state, master(n), { etcd: undefined, etcdSeen: "no answer" }),
-      playedCluster.world,
+      fakeCluster.world,
     );
-    assert.match(await failureInNoTime(() => deleteNode(context(silent), step)), /no master that stays could say/);
-    assert.deepEqual(playedCluster.told, []);
+    assert.match(await failureWithFakeClock(() => deleteNode(context(silent), step)), /no master that stays could say/);
+    assert.deepEqual(fakeCluster.told, []);
   });
 
   describe("after the deletion, the Node", () => {
@@ -527,7 +530,7 @@ describe("a Node is deleted only after its etcd member is removed", () => {
       assert.ok(unstopped?.do === "delete-node" && unstopped.unstopped);
       const began = Date.now();
       assert.match(
-        await failureInNoTime(() => deleteNode(context(withoutMember), unstopped)),
+        await failureWithFakeClock(() => deleteNode(context(withoutMember), unstopped)),
         /registered itself again/,
       );
       assert.ok(Date.now() - began >= 2000);

@@ -1,15 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
-import { PlayedHost, real } from "../../support/fake-host.ts";
+import { FakeShellHost, findTool } from "../../support/fake-host.ts";
 
 /** Runs a script like the SSH transport does, with a standard input that stays open until the caller closes it. */
 export function beginDrainScript(
-  host: PlayedHost,
+  host: FakeShellHost,
   script: string,
   shell: string,
   stdin: "pipe" | Readable = "pipe",
 ): { child: ChildProcess; ended: Promise<{ code: number | null; stdout: string }> } {
-  const child = spawn(real(shell) ?? shell, ["-c", script], {
+  const child = spawn(findTool(shell) ?? shell, ["-c", script], {
     argv0: "sh",
     env: { PATH: host.at("bin"), LC_ALL: "C", HERE: host.folder },
     stdio: [stdin, "pipe", "pipe"],

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { podsLeftInWords, rehearseDrain } from "../../../providers/actions/drain/dry-run.ts";
-import { nodeStanding, nodeStandingInWords } from "../../../providers/actions/drain/node-status.ts";
+import { describeRemainingPods, dryRunDrain } from "../../../providers/actions/drain/dry-run.ts";
+import { nodeServiceStatus, describeNodeStatus } from "../../../providers/actions/drain/node-status.ts";
 import { planBalancerReturn } from "../../../providers/actions/pools/plan-put-back.ts";
 import type { Pdb, PdbFacts, PodLabels } from "../../../providers/cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../../providers/cluster/api/facts.ts";
@@ -23,7 +23,7 @@ import {
   unreachable,
   withCluster,
   withMaster,
-  withMasterConfig,
+  withHaproxyConfig,
   worldAfter,
 } from "../../support/world.ts";
 
@@ -43,7 +43,7 @@ const pod = (name: string, over: Partial<PodFacts> = {}): PodFacts => ({
   phase: "Running",
   ...over,
 });
-const budget = (name: string, over: Partial<Pdb> = {}): Pdb => ({
+const fakePdb = (name: string, over: Partial<Pdb> = {}): Pdb => ({
   namespace: "demo",
   name,
   allowed: 1,
@@ -67,7 +67,7 @@ const withPods = (state: World, pods: readonly PodFacts[], ...budgets: Pdb[]): W
   ...withCluster(state, { pods: { [node]: pods } }),
   budgets: factsOf(pods, ...budgets),
 });
-const full = budget("web", { allowed: 0, desired: 4, wants: "minAvailable 4" });
+const exhaustedPdb = fakePdb("web", { allowed: 0, desired: 4, wants: "minAvailable 4" });
 const web = [pod("web-1"), pod("web-2")];
 const cordoned = (state: World): World =>
   withCluster(state, ({ nodes }) => ({
@@ -80,7 +80,7 @@ const withPutBack = (wanted: Change): Change => ({
 
 describe("the preview simulates the drain", () => {
   it("a PDB that allows no disruption blocks it temporarily, and is reported with its numbers, pods and the fix", () => {
-    const judged = judge(withPods(world, web, full), change, four);
+    const judged = judge(withPods(world, web, exhaustedPdb), change, four);
     assert.deepEqual(judged.refusals, []);
     assert.deepEqual(judged.passing, [
       "the drain of master-3.example.com would be blocked: the budget demo/web (minAvailable 4) allows 0 disruptions: 4 of 4 pods are healthy, 4 have to be, " +
@@ -88,17 +88,17 @@ describe("the preview simulates the drain", () => {
     ]);
   });
   it("advises repairing unhealthy pods first", () => {
-    const sick = budget("web", { allowed: 0, healthy: 3 });
+    const sick = fakePdb("web", { allowed: 0, healthy: 3 });
     assert.match(
       judge(withPods(world, web, sick), change, four).passing.join(),
       /3 of 4 pods are healthy, 3 have to be, .*; repair the pods that are not healthy, or give it room/,
     );
   });
   it("a pod with two PDBs is refused immediately, because waiting cannot help", () => {
-    const all = budget("all", {
+    const all = fakePdb("all", {
       selector: { labels: new Map(), requirements: [{ key: "app", operator: "Exists", values: [] }] },
     });
-    const judged = judge(withPods(world, [pod("web-1")], budget("web"), all), change, four);
+    const judged = judge(withPods(world, [pod("web-1")], fakePdb("web"), all), change, four);
     assert.deepEqual(judged.passing, []);
     assert.deepEqual(judged.refusals, [
       "the drain of master-3.example.com would be blocked for ever: demo/web-1 is selected by 2 budgets (demo/web, demo/all), and the eviction API refuses such a pod; " +
@@ -106,7 +106,7 @@ describe("the preview simulates the drain", () => {
     ]);
   });
   it("a PDB that allows only some of the evictions causes a note that the pods are evicted in turn", () => {
-    const judged = judge(withPods(world, web, budget("web")), change, four);
+    const judged = judge(withPods(world, web, fakePdb("web")), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
     assert.deepEqual(judged.notes.slice(2, -1), [
       `${node}: the drain moves 2 pods (demo/web-1, demo/web-2); it leaves no pods of daemon sets and no static pods where they are`,
@@ -114,26 +114,26 @@ describe("the preview simulates the drain", () => {
     ]);
   });
   it("PDBs for other pods and other namespaces block nothing", () => {
-    const elsewhere = budget("web", { allowed: 0, namespace: "shop" });
-    const others = budget("api", { allowed: 0, selector: { labels: new Map([["app", "api"]]), requirements: [] } });
+    const elsewhere = fakePdb("web", { allowed: 0, namespace: "shop" });
+    const others = fakePdb("api", { allowed: 0, selector: { labels: new Map([["app", "api"]]), requirements: [] } });
     const judged = judge(withPods(world, web, elsewhere, others), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
   });
   it("DaemonSet pods and static pods are not evicted, even if a PDB selects them", () => {
     const staying = [pod("sdn", { owner: "DaemonSet" }), pod("api", { mirror: true, owner: "" })];
-    const judged = judge(withPods(world, staying, full), change, four);
+    const judged = judge(withPods(world, staying, exhaustedPdb), change, four);
     assert.deepEqual([judged.refusals, judged.passing, judged.notes.length], [[], [], 3]);
   });
   it("finished pods are deleted and reported, and their PDBs block nothing", () => {
     const ended = [pod("job-1", { phase: "Succeeded", localData: true }), pod("web-0", { phase: "Failed" })];
-    const judged = judge(withPods(world, ended, full), change, four);
+    const judged = judge(withPods(world, ended, exhaustedPdb), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
     assert.equal(
       judged.notes[2],
       `${node}: the drain moves no pods and deletes 2 that ended (demo/job-1, demo/web-0), with logs and local data; it leaves no pods of daemon sets and no static pods where they are`,
     );
     // Nothing is left to drain.
-    assert.doesNotMatch(judge(cordoned(withPods(world, ended, full)), change, four).notes.join(), /the drain/);
+    assert.doesNotMatch(judge(cordoned(withPods(world, ended, exhaustedPdb)), change, four).notes.join(), /the drain/);
   });
   it("waits for an unfinished Job, which would repeat the work of a deleted pod", () => {
     const part = (phase: string) => pod("sum-1", { owner: "Job", controller: "sum", phase });
@@ -151,14 +151,14 @@ describe("the preview simulates the drain", () => {
   it("an empty policy/v1 selector selects every pod in its namespace, and the message says so", () =>
     assert.match(
       judge(
-        withPods(world, web, { ...full, empty: true, selector: { labels: new Map(), requirements: [] } }),
+        withPods(world, web, { ...exhaustedPdb, empty: true, selector: { labels: new Map(), requirements: [] } }),
         change,
         four,
       ).passing.join(),
       /4 have to be \(its selector is empty, which selects every pod of its namespace\), and it selects demo\/web-1, demo\/web-2 there/,
     ));
   it("an empty policy/v1beta1 selector selects no pod, which causes a note", () => {
-    const judged = judge(withPods(world, web, { ...full, empty: true, selector: undefined }), change, four);
+    const judged = judge(withPods(world, web, { ...exhaustedPdb, empty: true, selector: undefined }), change, four);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
     assert.match(
       judged.notes.join("\n"),
@@ -181,7 +181,7 @@ describe("the preview simulates the drain", () => {
     );
   });
   it("a pod with unknown labels is not assumed to have no PDB", () => {
-    const state = { ...withPods(world, web), budgets: factsOf([], full) };
+    const state = { ...withPods(world, web), budgets: factsOf([], exhaustedPdb) };
     assert.match(
       judge(state, change, four).passing.join(),
       /the labels of demo\/web-1, demo\/web-2 were not seen; run this again/,
@@ -189,11 +189,11 @@ describe("the preview simulates the drain", () => {
   });
   it("a host that is gone is not drained, so no PDB blocks it", () => {
     const gone = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${node}`] } };
-    const state = unreachable(withPods(world, web, full), node);
+    const state = unreachable(withPods(world, web, exhaustedPdb), node);
     assert.doesNotMatch(JSON.stringify(judge(state, gone, four)), /the drain (?:of|moves)/);
   });
   it("the refusal describes the state that an interrupted run left behind", () => {
-    const out = withMasterConfig(cordoned(withPods(world, web, full)), lb0, () => haproxyText(3, false));
+    const out = withHaproxyConfig(cordoned(withPods(world, web, exhaustedPdb)), lb0, () => haproxyText(3, false));
     assert.match(
       judge(out, change, four).passing.join(),
       /asks for less\)\. Until then master-3\.example\.com stays as it is: out of the pools of lb-0\.example\.com and unschedulable$/,
@@ -201,7 +201,7 @@ describe("the preview simulates the drain", () => {
   });
   it("long lists of pods are truncated, and control characters are escaped", () => {
     const many = Array.from({ length: 40 }, (_, n) => pod(`web-${n}\x1b[2J`));
-    const [message = ""] = judge(withPods(world, many, full), change, four).passing;
+    const [message = ""] = judge(withPods(world, many, exhaustedPdb), change, four).passing;
     assert.match(message, /web-4\\x1b\[2J and 35 more there/);
   });
 
@@ -225,7 +225,7 @@ describe("the preview simulates the drain", () => {
         const all = podsGiven.map(({ name, kind, namespace }) => pod(name, { owner: kind, namespace }));
         const facts: PdbFacts = {
           budgets: budgetsGiven.map(({ name, namespace, app, allowed }) =>
-            budget(name, { namespace, allowed, selector: { labels: new Map([["app", app]]), requirements: [] } }),
+            fakePdb(name, { namespace, allowed, selector: { labels: new Map([["app", app]]), requirements: [] } }),
           ),
           pods: new Map([
             [
@@ -239,7 +239,7 @@ describe("the preview simulates the drain", () => {
             ],
           ]),
         };
-        const found = rehearseDrain(node, all, facts);
+        const found = dryRunDrain(node, all, facts);
         const moving = podsGiven.filter(({ kind }) => kind !== "DaemonSet");
         const over = (entry: (typeof podsGiven)[number]) =>
           budgetsGiven.filter(({ namespace, app }) => namespace === entry.namespace && app === entry.app);
@@ -252,11 +252,11 @@ describe("the preview simulates the drain", () => {
           moving.filter((some) => over(some).includes(pod)).length;
         assert.deepEqual(
           found.blocking.map((held) => key(held.budget)),
-          budgetsGiven.filter((budget) => budget.allowed === 0 && covered(budget) > 0).map(key),
+          budgetsGiven.filter((fakePdb) => fakePdb.allowed === 0 && covered(fakePdb) > 0).map(key),
         );
         assert.deepEqual(
           found.slow.map((held) => key(held.budget)),
-          budgetsGiven.filter((budget) => budget.allowed > 0 && covered(budget) > budget.allowed).map(key),
+          budgetsGiven.filter((fakePdb) => fakePdb.allowed > 0 && covered(fakePdb) > fakePdb.allowed).map(key),
         );
       }),
     );
@@ -264,27 +264,27 @@ describe("the preview simulates the drain", () => {
 });
 
 describe("explaining why pods are still on the Node", () => {
-  const left = (pods: PodFacts[], facts: PdbFacts) => podsLeftInWords(node, pods, facts);
+  const left = (pods: PodFacts[], facts: PdbFacts) => describeRemainingPods(node, pods, facts);
   it("describes pods with one PDB, two PDBs or none, and a pod that is slow to terminate", () => {
     assert.equal(
-      left([pod("web-1")], factsOf([pod("web-1")], full)),
+      left([pod("web-1")], factsOf([pod("web-1")], exhaustedPdb)),
       "demo/web-1 (the budget demo/web (minAvailable 4) allows 0 disruptions: 4 of 4 pods are healthy, 4 have to be)",
     );
     assert.match(
-      left(web, factsOf(web, full, budget("b"))),
+      left(web, factsOf(web, exhaustedPdb, fakePdb("b"))),
       /^demo\/web-1 \(the budgets demo\/web and demo\/b select it, which the eviction API refuses for ever\)/,
     );
     assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x (no budget selects it)");
     const ends: PdbFacts = {
-      budgets: [full],
+      budgets: [exhaustedPdb],
       pods: new Map([[node, new Map([["demo/x", { labels: new Map(), ending: true }]])]]),
     };
     assert.equal(left([pod("x")], ends), "demo/x (it was told to end and has not ended yet)");
-    assert.equal(left([pod("x")], factsOf([], full)), "demo/x (its labels were not seen)");
+    assert.equal(left([pod("x")], factsOf([], exhaustedPdb)), "demo/x (its labels were not seen)");
   });
   it("still lists the pods if the PDBs cannot be queried", () =>
     assert.equal(
-      podsLeftInWords(node, web, { unknown: "no answer" }),
+      describeRemainingPods(node, web, { unknown: "no answer" }),
       "demo/web-1, demo/web-2 (the budgets could not be asked: no answer)",
     ));
 });
@@ -295,7 +295,7 @@ const drainStepOf = (state: World, of: Change): ExpectedDrain => {
   return step ?? assert.fail("no drain is planned");
 };
 /** Adds the stored server lines to the World, as LoadBalancerPool's `check` does before the drain is planned. */
-const remembering = (state: World): World => ({
+const withStoredLines = (state: World): World => ({
   ...state,
   knownLines: Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(world, change, lb, {})])),
 });
@@ -306,7 +306,7 @@ describe("the plan of a drain", () => {
       ...change,
       settings: checkSettings({ ...settingsWith(stayingAs(change, "master")), drain: { timeout: 60 } }),
     };
-    const step = drainStepOf(withPods(world, web, budget("web")), wanted);
+    const step = drainStepOf(withPods(world, web, fakePdb("web")), wanted);
     assert.deepEqual([step.timeout, step.back], [60, undefined]);
     assert.deepEqual(step.commands, [
       "# 2 of them under the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be",
@@ -322,7 +322,7 @@ describe("the plan of a drain", () => {
       pod("other", { phase: "Failed", namespace: "shop" }),
       pod("ds", { phase: "Failed", localData: true, owner: "DaemonSet" }),
     ];
-    const steps = planDrain(withPods(world, [...web, ...ended], full), change);
+    const steps = planDrain(withPods(world, [...web, ...ended], exhaustedPdb), change);
     assert.deepEqual(
       steps.map((step) => step.do),
       ["cordon", "delete-finished", "drain"],
@@ -332,7 +332,9 @@ describe("the plan of a drain", () => {
       "# each only while it is the same one and has ended; its logs and local data are lost",
       "oc delete pod done under -n demo",
     ]);
-    assert.deepEqual(drainStepOf(withPods(world, [...web, ...ended], full), change).flags, ["--ignore-daemonsets"]);
+    assert.deepEqual(drainStepOf(withPods(world, [...web, ...ended], exhaustedPdb), change).flags, [
+      "--ignore-daemonsets",
+    ]);
   });
   it("leaves harmless finished pods to the drain, but treats all as blocking if the PDBs are unknown", () => {
     const ended = [pod("a", { phase: "Succeeded" }), pod("b", { phase: "Failed", namespace: "shop" })];
@@ -360,7 +362,7 @@ describe("the plan of a drain", () => {
     );
   });
   it("with put-back, lists every rollback command on every host, and the server lines to restore", () => {
-    const step = drainStepOf(remembering(world), withPutBack(change));
+    const step = drainStepOf(withStoredLines(world), withPutBack(change));
     assert.deepEqual(step.commands?.slice(1), [
       "# if it is blocked after 300 s, nothing that comes later is done, etcd is not touched, and",
       "#   oc adm uncordon master-3.example.com",
@@ -374,8 +376,8 @@ describe("the plan of a drain", () => {
   });
   it("lists the same lines after their removal, and does not uncordon a Node that was already cordoned", () => {
     const out = [lb0, lb1].reduce(
-      (state, lb) => withMasterConfig(state, lb, () => haproxyText(3, lb === lb1)),
-      cordoned(remembering(world)),
+      (state, lb) => withHaproxyConfig(state, lb, () => haproxyText(3, lb === lb1)),
+      cordoned(withStoredLines(world)),
     );
     const step = drainStepOf(out, withPutBack(change));
     assert.equal(step.back?.uncordon, false);
@@ -396,10 +398,10 @@ describe("the plan of a drain", () => {
       /lb-0\.example\.com: master-3\.example\.com stays out: where its lines stood is not remembered/,
     );
     assert.match(
-      commands(unreachable(remembering(world), lb0)),
+      commands(unreachable(withStoredLines(world), lb0)),
       /lb-0\.example\.com: .* stays out: the load balancer cannot be asked/,
     );
-    const renamed = withMasterConfig(remembering(world), lb0, () =>
+    const renamed = withHaproxyConfig(withStoredLines(world), lb0, () =>
       haproxyText(3, false).replaceAll("atomic-openshift-api", "mgmt8443"),
     );
     assert.match(commands(renamed), /lb-0\.example\.com: .* stays out: backend atomic-openshift-api is no longer in/);
@@ -428,8 +430,8 @@ describe("the plan of a drain", () => {
 
 describe("the state of a leaving host", () => {
   it("can be in service, partly out of service, or unknown", () => {
-    const words = (state: World) => nodeStandingInWords(nodeStanding(state, change, node));
-    const out = withMasterConfig(world, lb1, () => haproxyText(3, true));
+    const words = (state: World) => describeNodeStatus(nodeServiceStatus(state, change, node));
+    const out = withHaproxyConfig(world, lb1, () => haproxyText(3, true));
     assert.equal(words(world), "");
     assert.equal(words(cordoned(out)), `out of the pools of ${lb1} and unschedulable`);
     assert.equal(words(unreachable(cordoned(world), lb0)), `unschedulable (whether ${lb0} has it could not be asked)`);
@@ -440,7 +442,7 @@ describe("the state of a leaving host", () => {
 describe("restoring server lines", () => {
   const stays = removalPlanOf(4, []).change;
   const knownLines = rememberedLines(world, change, lb1, {});
-  const out = withMasterConfig(world, lb1, () => haproxyText(3, true));
+  const out = withHaproxyConfig(world, lb1, () => haproxyText(3, true));
   const back = (state: World, of = knownLines) => planBalancerReturn(state, stays, lb1, of, [node]);
 
   it("restores them byte for byte, and verifies that every server is UP", () => {
@@ -457,7 +459,7 @@ describe("restoring server lines", () => {
     assert.deepEqual([step.gone, step.drain], [[], []]);
   });
   it("does not restore another master's line that was lost meanwhile", () => {
-    const less = withMasterConfig(out, lb1, (text) => text.replace(/ {4}server {6}master1 .*\n/, ""));
+    const less = withHaproxyConfig(out, lb1, (text) => text.replace(/ {4}server {6}master1 .*\n/, ""));
     assert.doesNotMatch(back(less).step?.edits[0]?.after ?? "", /master1/);
   });
   it("plans nothing if the lines are already there", () =>
@@ -465,7 +467,7 @@ describe("restoring server lines", () => {
   it("the next plan removes the restored lines again", () => {
     const step = back(out).step ?? assert.fail();
     const again = worldAfter(out, step);
-    assert.equal(nodeStanding(again, change, node).out.includes(lb1), false);
+    assert.equal(nodeServiceStatus(again, change, node).out.includes(lb1), false);
   });
   const refused: [what: string, state: World, knownLines: typeof knownLines, why: RegExp][] = [
     ["nothing is remembered", out, {}, /^where its lines stood is not remembered$/],
@@ -479,7 +481,7 @@ describe("restoring server lines", () => {
     ["the load balancer cannot be asked", unreachable(out, lb1), knownLines, /handshake/],
     [
       "its section is gone",
-      withMasterConfig(out, lb1, (text) => text.replaceAll("atomic-openshift-api", "x")),
+      withHaproxyConfig(out, lb1, (text) => text.replaceAll("atomic-openshift-api", "x")),
       knownLines,
       /^backend atomic-openshift-api is no longer in/,
     ],

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { keptFacts, keptProbe } from "../../../providers/cluster/host/kept-copies.ts";
+import { parseNewestCopies, newestCopiesProbe } from "../../../providers/cluster/host/kept-copies.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
@@ -18,11 +18,11 @@ import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { decisionToRetire, retirementsIn } from "../../engine/ledger/ledgers.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
-import { manualEnd } from "../../support/preflight.ts";
+import { manualReference } from "../../support/preflight.ts";
 import {
-  type Given,
+  type FakePart,
   balancerParts,
-  budgetParts,
+  pdbParts,
   clusterParts,
   haproxyText,
   inventoryText,
@@ -32,7 +32,7 @@ import {
   mastersOf,
   membersText,
   nodeParts,
-  probed,
+  probeOutput,
   probedAt,
   settingsWith,
 } from "../../support/world.ts";
@@ -42,7 +42,9 @@ after(() => rmSync(stackFolder, { recursive: true }));
 
 describe("the copies kept next to a file", () => {
   const asked = (...paths: string[]) =>
-    keptFacts(execFileSync("sh", ["-c", keptProbe(paths)], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }));
+    parseNewestCopies(
+      execFileSync("sh", ["-c", newestCopiesProbe(paths)], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }),
+    );
   const file = (name: string, text: string): string => {
     writeFileSync(join(stackFolder, name), text);
     return join(stackFolder, name);
@@ -79,7 +81,7 @@ const m3 = master(3);
 const three = mastersOf(3);
 const inventoryPath = join(stackFolder, "hosts");
 
-const notReady = (nodes: Given | undefined): Given => [
+const notReady = (nodes: FakePart | undefined): FakePart => [
   String(Array.isArray(nodes) ? nodes[0] : "").replace(`${m3}&is=Ready+True`, `${m3}&is=Ready+Unknown`),
   0,
 ];
@@ -106,22 +108,22 @@ class FakeCluster {
     this.asked.push([name, address]);
     if (name === this.silent) return Promise.reject(new Error(`${name} is silent`));
     if (script.includes("journalctl")) return Promise.resolve({ code: 0, stdout: this.journal, stderr: "", took: 1 });
-    return Promise.resolve({ code: 0, stdout: probed(this.#parts(name, script)), stderr: "", took: 1 });
+    return Promise.resolve({ code: 0, stdout: probeOutput(this.#parts(name, script)), stderr: "", took: 1 });
   }
-  #parts(name: string, script: string): Record<string, Given> {
+  #parts(name: string, script: string): Record<string, FakePart> {
     const text = (count: number) => haproxyText(count, name.startsWith("lb-1"));
     if (script.includes("newest"))
       return { "at:0": `${probedAt} /etc/haproxy/haproxy.cfg.before-211501-ab12cd`, "kept:0": text(4) };
     if (name.startsWith("lb")) return balancerParts(name, this.begun || this.outOfPools ? 3 : 4);
     if (name.startsWith("node")) return nodeParts(name, 4);
-    const parts: Record<string, Given> = {
+    const parts: Record<string, FakePart> = {
       ...masterParts(Object.keys(mastersOf(4)).indexOf(name), 4),
       ...clusterParts(4, [m3]),
       ...(this.silent === m3 && { nodes: notReady(clusterParts(4, [m3])["nodes"]) }),
       volumes: ["", 0],
       // The fake hosts use this machine's clock.
       time: `${Math.floor(Date.now() / 1000)}\n`,
-      ...(script.includes("poddisruptionbudget ") ? budgetParts([m3]) : {}),
+      ...(script.includes("poddisruptionbudget ") ? pdbParts([m3]) : {}),
     };
     if (!this.begun) return parts;
     const off = { pods: "", disabled: "apiserver.yaml\ncontroller.yaml\netcd.yaml\n", started: "" };
@@ -163,7 +165,7 @@ describe("the first preview", () => {
     const { inputs, failures } = await checkedBy({});
     assert.deepEqual(
       failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
-      [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualEnd("The list of masters")}`],
+      [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualReference("The list of masters")}`],
     );
     assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.learnt.decision)], [undefined, {}]);
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { toleranceInWords } from "../../../providers/checks/etcd/quorum.ts";
+import { describeTolerance } from "../../../providers/checks/etcd/quorum.ts";
 import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import { type QuorumState, quorum } from "../../../providers/cluster/etcd/quorum.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
@@ -11,10 +11,10 @@ import { type HostAddresses, isReachable } from "../../../providers/formats/fact
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../support/chain-planners.ts";
-import { type JudgementInTexts, preflightTexts as judge } from "../../support/preflight.ts";
+import { type ResultWithMessages, preflightTexts as judge } from "../../support/preflight.ts";
 import {
-  archivedAuthorityOf,
-  authorityFactsAt,
+  archivedCaOf,
+  caFactsAt,
   ca,
   changeWithout,
   etcdManifestText,
@@ -30,14 +30,14 @@ import {
   poweredOff,
   removalPlanOf,
   sha256OfText,
-  swap,
+  replaceOrThrow,
   unreachable,
   withBalancer,
   withCluster,
   withEtcd,
   withFile,
   withMaster,
-  withMasterConfig,
+  withHaproxyConfig,
   withNode,
   worldAfter,
 } from "../../support/world.ts";
@@ -46,12 +46,12 @@ const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.examp
 const both = ["below-three-masters", "even-members"];
 const four = mastersOf(4);
 /** Returns all refusals, including the temporary ones. */
-const allRefused = ({ refusals, passing }: JudgementInTexts): string[] => [...refusals, ...passing];
+const allRefused = ({ refusals, passing }: ResultWithMessages): string[] => [...refusals, ...passing];
 const refusals = (world: World, change: Change, before: HostAddresses = four) =>
   allRefused(judge(world, change, before));
 const adopting = (world: World, change: Change) => allRefused(judge(world, change, undefined));
 /** Asserts that the messages match exactly these patterns, in any order. */
-function refused(found: readonly string[], sentences: readonly RegExp[]): void {
+function assertRefusals(found: readonly string[], sentences: readonly RegExp[]): void {
   const message = `\n${found.join("\n")}`;
   for (const sentence of sentences)
     assert.equal(found.filter((message) => sentence.test(message)).length, 1, `${sentence}${message}`);
@@ -79,25 +79,25 @@ const membersSeen = (world: World) => {
   return isReachable(facts) ? (facts.etcd?.members ?? []) : [];
 };
 /** One pattern for each CA. */
-const authorityPatterns = ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(\\/etc\\/etcd\\/ca\\)"];
+const caPatterns = ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(\\/etc\\/etcd\\/ca\\)"];
 /** The refusals for a leaving CA holder whose serials are not numbers. */
 const badSerials = (n: number): RegExp[] =>
-  authorityPatterns.map(
+  caPatterns.map(
     (what) =>
       new RegExp(
         `^master-${n}\\.example\\.com leaves and holds ${what} with a serial that is no hexadecimal number \\(/etc/.*: "0x20"\\): .*; mend it, or move that authority away$`,
       ),
   );
-const lostAuthorities = (n: number): RegExp[] =>
-  authorityPatterns.map(
+const lostCaPatterns = (n: number): RegExp[] =>
+  caPatterns.map(
     (what) =>
       new RegExp(
         `^master-${n}\\.example\\.com cannot be asked and no master that stays holds ${what}, .*; no verified archive of it in \\./backups/master-${n}\\.example\\.com on this machine holds that either: bring`,
       ),
   );
 const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/ca/serial"];
-const holdsAll = [authorityFactsAt(serialPath, "1F"), authorityFactsAt(etcdPath, "0A")];
-const holdsSpoilt = [authorityFactsAt(serialPath, "0x20"), authorityFactsAt(etcdPath, "0x20")];
+const holdsAll = [caFactsAt(serialPath, "1F"), caFactsAt(etcdPath, "0A")];
+const holdsInvalidCas = [caFactsAt(serialPath, "0x20"), caFactsAt(etcdPath, "0x20")];
 
 describe("an address that belongs to another host is the only refusal, because other checks would test the wrong host", () => {
   const { world, change } = removalPlanOf(4, [3]);
@@ -141,7 +141,7 @@ it("a check that crashes is reported by name and stops the run", () => {
 });
 
 /** Returns the refusals and the notes. */
-const judged = (...asked: Parameters<typeof judge>) => {
+const refusalsAndNotes = (...asked: Parameters<typeof judge>) => {
   const { refusals: reasons, passing, notes } = judge(...asked);
   return { refusals: reasons, passing, notes };
 };
@@ -149,7 +149,7 @@ const judged = (...asked: Parameters<typeof judge>) => {
 describe("nothing is refused", () => {
   it("for retiring one of four masters in a healthy cluster", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    assert.deepEqual(judged(world, change, four), {
+    assert.deepEqual(refusalsAndNotes(world, change, four), {
       refusals: [],
       passing: [],
       notes: [
@@ -262,7 +262,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "a pool with none but the leaving one",
-      withMasterConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
+      withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
       /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\) is master-3\.example\.com, and without it .*no server that takes traffic/,
     ],
     [
@@ -282,7 +282,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "an authority that cannot be handed over",
-      withMaster(withMaster(world, master(0), { authority: [] }), master(3), { authority: holdsSpoilt }),
+      withMaster(withMaster(world, master(0), { authority: [] }), master(3), { authority: holdsInvalidCas }),
       ...badSerials(3),
     ],
     [
@@ -345,7 +345,9 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "an etcd.conf that takes a shell",
-      withFile(world, master(1), "etcdConf", (text) => swap(text, "ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=$X,")),
+      withFile(world, master(1), "etcdConf", (text) =>
+        replaceOrThrow(text, "ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=$X,"),
+      ),
       /^master-1\.example\.com: \/etc\/etcd\/etcd\.conf: .*expansion/,
     ],
     [
@@ -355,7 +357,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "a master.env that takes a shell",
-      withFile(world, master(0), "masterEnv", (text) => swap(text, "NO_PROXY=", "NO_PROXY=`x`,")),
+      withFile(world, master(0), "masterEnv", (text) => replaceOrThrow(text, "NO_PROXY=", "NO_PROXY=`x`,")),
       /^master-0\.example\.com: \/etc\/origin\/master\/master\.env: .*expansion/,
     ],
     [
@@ -406,19 +408,19 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^no master that stays could say who the etcd members are, since no member answers there \(master-0.*master-2.*\): repair/,
     ],
   ];
-  for (const [what, state, ...sentences] of cases) it(what, () => refused(refusals(state, change), sentences));
+  for (const [what, state, ...sentences] of cases) it(what, () => assertRefusals(refusals(state, change), sentences));
 
   it("refuses two names for the same machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(2), { identity });
-    refused(refusals(state, change), [
+    assertRefusals(refusals(state, change), [
       /^master-1\.example\.com and master-2\.example\.com are one machine \(machine id feed\): one of the addresses is wrong$/,
     ]);
   });
   it("refuses if a remaining host and the leaving host are the same machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(3), { identity });
-    refused(refusals(state, change), [/^master-1\.example\.com and master-3\.example\.com are one machine/]);
+    assertRefusals(refusals(state, change), [/^master-1\.example\.com and master-3\.example\.com are one machine/]);
   });
   it("refuses if two etcd members match one host", () => {
     const state = withEtcd(world, ({ members }) => ({
@@ -426,7 +428,7 @@ describe("each single problem causes one refusal when one of four masters is ret
         member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
       ),
     }));
-    refused(refusals(state, change), [
+    assertRefusals(refusals(state, change), [
       /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, fd422379fda50e48; remove/,
     ]);
   });
@@ -444,7 +446,7 @@ describe("each single problem causes one refusal when one of four masters is ret
         },
       ],
     }));
-    refused(refusals(state, change), [
+    assertRefusals(refusals(state, change), [
       /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, abc; remove the wrong one by hand first$/,
     ]);
   });
@@ -452,15 +454,17 @@ describe("each single problem causes one refusal when one of four masters is ret
   it("does not refuse if `df` did not report the free disk space", () =>
     assert.deepEqual(refusals(withMaster(world, master(1), { freeForBackup: undefined }), change), []));
   it("refuses a full disk", () =>
-    refused(refusals(withMaster(world, master(1), { freeForBackup: 0 }), change), [
+    assertRefusals(refusals(withMaster(world, master(1), { freeForBackup: 0 }), change), [
       /^master-1\.example\.com: 0 MiB are free/,
     ]));
   it("refuses a remaining master that is DOWN, and reports its server name from the file", () => {
-    const named = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.12:8443", "master-1.example.com:8443"));
+    const named = withHaproxyConfig(world, lb0, (text) =>
+      replaceOrThrow(text, "192.168.55.12:8443", "master-1.example.com:8443"),
+    );
     const down = withBalancer(named, lb0, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN" } : row)),
     }));
-    refused(refusals(down, change), [/master1 of a master that stays is DOWN/]);
+    assertRefusals(refusals(down, change), [/master1 of a master that stays is DOWN/]);
   });
 });
 
@@ -488,7 +492,7 @@ describe("risks", () => {
   const three = mastersOf(3);
   it("going from three masters to two reports both risks at once", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    refused(refusals(world, change, three), [
+    assertRefusals(refusals(world, change, three), [
       /^`below-three-masters` is not acknowledged: only 2 masters are left/,
       /^`even-members` is not acknowledged: 2 etcd members tolerate no more failures than 1/,
     ]);
@@ -500,11 +504,11 @@ describe("risks", () => {
         [2],
         both.filter((risk) => risk !== missing),
       );
-      refused(refusals(world, change, three), [new RegExp(`^\`${missing}\` is not acknowledged`)]);
+      assertRefusals(refusals(world, change, three), [new RegExp(`^\`${missing}\` is not acknowledged`)]);
     });
   it("going from three masters to two is allowed with both risks acknowledged", () => {
     const { world, change } = removalPlanOf(3, [2], both);
-    assert.deepEqual(judged(world, change, three), {
+    assert.deepEqual(refusalsAndNotes(world, change, three), {
       refusals: [],
       passing: [],
       notes: [
@@ -518,7 +522,7 @@ describe("risks", () => {
   it("going from three masters to two still reports the risks if the member is already removed", () => {
     const { world, change } = removalPlanOf(3, [2]);
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 2) }));
-    refused(refusals(half, change, three), [/below-three-masters/, /even-members/]);
+    assertRefusals(refusals(half, change, three), [/below-three-masters/, /even-members/]);
     assert.deepEqual(refusals(half, changeWithout(3, [2], both), three), []);
   });
   it("losing the quorum cannot be acknowledged", () => {
@@ -531,11 +535,11 @@ describe("risks", () => {
       const needed = quorum(members);
       return { members, healthy, quorum: needed, tolerance: healthy - needed };
     };
-    assert.equal(toleranceInWords(of(4), of(3)), "etcd 4→3: tolerates 1 failure, as before (quorum 2)");
-    assert.equal(toleranceInWords(of(5), of(3)), "etcd 5→3: tolerates 1 failure, 2 before (quorum 2)");
-    assert.equal(toleranceInWords(of(5)), "etcd 5 members: tolerates 2 failures (quorum 3)");
-    assert.equal(toleranceInWords(of(2), of(1)), "etcd 2→1: tolerates no failure, as before (quorum 1)");
-    assert.equal(toleranceInWords(of(4, 3), of(3)), "etcd 4→3: tolerates 1 failure, none before (quorum 2)");
+    assert.equal(describeTolerance(of(4), of(3)), "etcd 4→3: tolerates 1 failure, as before (quorum 2)");
+    assert.equal(describeTolerance(of(5), of(3)), "etcd 5→3: tolerates 1 failure, 2 before (quorum 2)");
+    assert.equal(describeTolerance(of(5)), "etcd 5 members: tolerates 2 failures (quorum 3)");
+    assert.equal(describeTolerance(of(2), of(1)), "etcd 2→1: tolerates no failure, as before (quorum 1)");
+    assert.equal(describeTolerance(of(4, 3), of(3)), "etcd 4→3: tolerates 1 failure, none before (quorum 2)");
   });
 });
 
@@ -551,10 +555,10 @@ describe("all reasons are reported together", () => {
       unknown: ["nodes: x"],
     });
     state = withMaster(state, master(1), { unreadable: ["flanneld is no readable file"] });
-    state = withMaster(state, master(2), { authority: holdsSpoilt });
+    state = withMaster(state, master(2), { authority: holdsInvalidCas });
     state = withMaster({ ...state, inventory: { unreachable: "ENOENT" } }, master(0), { authority: [] });
     const found = refusals(state, change, mastersOf(3));
-    refused(found, [
+    assertRefusals(found, [
       /API of master-0/,
       /master-0.*make room/,
       /lb-0.*cannot be reached/,
@@ -577,14 +581,14 @@ describe("changes to the list of masters", () => {
   });
   it("refuses to change the address of a master", () => {
     const { world, change } = removalPlanOf(4, []);
-    refused(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), [
+    assertRefusals(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), [
       /^the address of master-1\.example\.com changes from 192\.168\.55\.99 to 192\.168\.55\.12: /,
     ]);
   });
   it("for an address that the cluster does not know, only the list of masters is checked", () => {
     const { world, change } = removalPlanOf(4, []);
     const moved = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "192.168.55.99" }) });
-    refused(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
+    assertRefusals(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
       /^the address of master-1\.example\.com changes from 192\.168\.55\.12 to 192\.168\.55\.99: /,
       /if only SSH uses that one, write `master-1\.example\.com: \{ address: 192\.168\.55\.12, sshAddress: 192\.168\.55\.99 \}`$/,
     ]);
@@ -600,17 +604,20 @@ describe("adoption", () => {
     );
     const twoNetworks = { ...world, cluster: { ...world.cluster, nodes } };
     const other = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "10.84.0.11" }) });
-    refused(judge(twoNetworks, other, undefined).refusals, [/address: 192\.168\.55\.12, sshAddress: 10\.84\.0\.11/]);
+    assertRefusals(judge(twoNetworks, other, undefined).refusals, [
+      /address: 192\.168\.55\.12, sshAddress: 10\.84\.0\.11/,
+    ]);
     assert.deepEqual(judge(twoNetworks, change, undefined).refusals, []);
   });
   const fifth = changeWithout(5, []);
   const adopt = (state: World) => adopting(state, change);
   it("a master has no Node object", () =>
-    refused(adopt(withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(1)) }))), [
-      /^master-1\.example\.com is declared and has no Node object: register its node first$/,
-    ]));
+    assertRefusals(
+      adopt(withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(1)) }))),
+      [/^master-1\.example\.com is declared and has no Node object: register its node first$/],
+    ));
   it("a master is not among the addresses of the kubernetes service", () =>
-    refused(
+    assertRefusals(
       adopt(
         withCluster(world, ({ endpoints }) => ({
           endpoints: { ...endpoints, addresses: endpoints.addresses.slice(1) },
@@ -621,9 +628,11 @@ describe("adoption", () => {
       ],
     ));
   it("a master is not in a pool", () =>
-    refused(
+    assertRefusals(
       adopt(
-        withMasterConfig(world, lb1, (text) => swap(text, "    server      master2 192.168.55.13:8443 check\n", "")),
+        withHaproxyConfig(world, lb1, (text) =>
+          replaceOrThrow(text, "    server      master2 192.168.55.13:8443 check\n", ""),
+        ),
       ),
       [
         /^master-2\.example\.com is declared and lb-1\.example\.com has no server line for 192\.168\.55\.13: add it to the pool first$/,
@@ -631,7 +640,7 @@ describe("adoption", () => {
     ));
   it("a master is not in the inventory", () => {
     const state = { ...world, inventory: inventoryOfFile("/h", inventoryText(3)) };
-    refused(adopt(state), [
+    assertRefusals(adopt(state), [
       /^master-3\.example\.com is declared and not in \[masters\] of the inventory \(this machine: \.\/hosts\)$/,
     ]);
     const later = judge(state, change, four);
@@ -646,12 +655,16 @@ describe("adoption", () => {
       "m1 ansible_host=192.168.55.12",
       "m2 ansible_host=192.168.55.13",
       "m3 ansible_host=192.168.55.21",
-    ].reduce((now, line) => swap(now, `${line.slice(0, 2)}\n`, `${line}\n`), aliases);
+    ].reduce((now, line) => replaceOrThrow(now, `${line.slice(0, 2)}\n`, `${line}\n`), aliases);
     assert.deepEqual(refusals({ ...world, inventory: inventoryOfFile("/h", text) }, change, undefined), []);
   });
   it("a different masterCount in master-config.yaml causes a note", () => {
     const state = withFile(world, master(0), "masterConfig", (text) =>
-      swap(swap(text, "masterCount: 4", "masterCount: 3"), "  - https://master-3.example.com:2379\n", ""),
+      replaceOrThrow(
+        replaceOrThrow(text, "masterCount: 4", "masterCount: 3"),
+        "  - https://master-3.example.com:2379\n",
+        "",
+      ),
     );
     const { refusals: none, notes } = judge(state, change, undefined);
     assert.deepEqual(none, []);
@@ -659,7 +672,7 @@ describe("adoption", () => {
     assert.ok(notes.includes("master-0.example.com: etcdClientInfo.urls has 3 entries, 4 masters are declared"));
   });
   it("an undeclared etcd member does not belong to any master", () =>
-    refused(
+    assertRefusals(
       adopting(
         withEtcd(healthyWorld(3), ({ members }) => ({
           members: [
@@ -674,7 +687,7 @@ describe("adoption", () => {
       [/^etcd has a member that is not declared: ed4f0efd277d7599 \(etcd-3, https:\/\/192\.168\.55\.21:2380\)/],
     ));
   it("etcd has an alarm, although no host leaves", () =>
-    refused(adopt(withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] })), [
+    assertRefusals(adopt(withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] })), [
       /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
     ]));
   it("an added master has no etcd member, no Node, no server line and no service address", () => {
@@ -684,7 +697,7 @@ describe("adoption", () => {
       withMaster(state, master(4), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
       fifth,
     );
-    refused(found, [
+    assertRefusals(found, [
       /^master-4\.example\.com is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without \[lb\] \(docs\/replace\.md\), then `pulumi up` adopts it; or, if its member was removed on purpose, write `etcd: false` into its line/,
       /^etcd on master-4\.example\.com cannot be asked/,
       /master-4.*has no Node object/,
@@ -703,8 +716,8 @@ describe("adoption", () => {
 describe("the certificate authorities", () => {
   const { world, change } = removalPlanOf(4, [0]);
   /** Sets the CAs that the leaving first master and its successor hold. */
-  const held = (leaving: MasterFacts["authority"], heir: MasterFacts["authority"]): World =>
-    withMaster(withMaster(world, master(0), { authority: leaving }), master(2), { authority: heir });
+  const held = (leaving: MasterFacts["authority"], successor: MasterFacts["authority"]): World =>
+    withMaster(withMaster(world, master(0), { authority: leaving }), master(2), { authority: successor });
 
   it("allows the holder to leave, because it hands over", () => assert.deepEqual(refusals(world, change), []));
   it("allows the holder to leave if a remaining master has a full or partial copy", () => {
@@ -727,10 +740,10 @@ describe("the certificate authorities", () => {
     ["0x20", "FFFFFFFFFFFFFFFF", false],
   ];
   for (const file of [serialPath, etcdPath])
-    for (const [leaving, heir, good] of cases)
-      it(`${file}: the leaving master has ${leaving}, and the remaining master has ${heir || "an empty one"}`, () => {
-        const found = refusals(held([authorityFactsAt(file, leaving)], [authorityFactsAt(file, heir)]), change);
-        refused(
+    for (const [leaving, successor, good] of cases)
+      it(`${file}: the leaving master has ${leaving}, and the remaining master has ${successor || "an empty one"}`, () => {
+        const found = refusals(held([caFactsAt(file, leaving)], [caFactsAt(file, successor)]), change);
+        assertRefusals(
           found,
           good
             ? []
@@ -744,7 +757,7 @@ describe("the certificate authorities", () => {
     assert.deepEqual(
       refusals(
         held(
-          beside.map((name) => authorityFactsAt(name, "0x20")),
+          beside.map((name) => caFactsAt(name, "0x20")),
           [],
         ),
         change,
@@ -756,9 +769,9 @@ describe("the certificate authorities", () => {
   describe("refusals that report which CA was found on which host", () => {
     const foreign = sha256OfText("foreign");
     const short = (hash: string) => hash.slice(0, 12);
-    const etcd = (over: Partial<MasterFacts["authority"][number]>) => authorityFactsAt(etcdPath, "0A", over);
+    const etcd = (over: Partial<MasterFacts["authority"][number]>) => caFactsAt(etcdPath, "0A", over);
     it("two different CAs on two hosts", () =>
-      refused(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
+      assertRefusals(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
         new RegExp(
           `^etcd's CA .* is not one but several: master-0\\.example\\.com: /etc/etcd/ca, ca\\.crt ${short(ca.etcd)}; master-2\\.example\\.com: /etc/etcd/ca, ca\\.crt ${short(foreign)}; move away`,
         ),
@@ -767,8 +780,8 @@ describe("the certificate authorities", () => {
         ),
       ]));
     it("two different CAs in the two locations on one host", () => {
-      const slip = authorityFactsAt("/etc/origin/master/etc/etcd/ca/serial", "01", { certificate: [foreign] });
-      refused(refusals(held([...holdsAll, slip], []), change), [
+      const slip = caFactsAt("/etc/origin/master/etc/etcd/ca/serial", "01", { certificate: [foreign] });
+      assertRefusals(refusals(held([...holdsAll, slip], []), change), [
         new RegExp(
           `is not one but several: master-0.*: /etc/etcd/ca, .*; master-0\\.example\\.com: /etc/origin/master/etc/etcd/ca, ca\\.crt ${short(foreign)};`,
         ),
@@ -777,7 +790,7 @@ describe("the certificate authorities", () => {
     });
     it("a CA that a remaining master does not trust", () => {
       const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
-      refused(refusals(state, change), [
+      assertRefusals(refusals(state, change), [
         new RegExp(
           `^OpenShift's CA .* is not the cluster's: found master-0.*ca\\.serial\\.txt, ca\\.crt ${short(ca.openshift)}; /etc/origin/master/ca\\.crt is another on master-3\\.example\\.com \\(${short(foreign)}\\); move`,
         ),
@@ -793,10 +806,10 @@ describe("the certificate authorities", () => {
         [],
       ));
     it("a CA that lacks its key or certificate, and has no copy on another host", () => {
-      refused(refusals(held([holdsAll[0] ?? assert.fail(), etcd({ key: false })], []), change), [
+      assertRefusals(refusals(held([holdsAll[0] ?? assert.fail(), etcd({ key: false })], []), change), [
         /^master-0\.example\.com leaves and holds etcd's CA .* without its ca\.key \(.*\), and no other master holds it: put it back/,
       ]);
-      refused(refusals(held([etcd({ certificate: [] })], []), change), [/without its ca\.crt \(.*no ca\.crt\)/]);
+      assertRefusals(refusals(held([etcd({ certificate: [] })], []), change), [/without its ca\.crt \(.*no ca\.crt\)/]);
       assert.deepEqual(refusals(held([etcd({ key: false })], [etcd({})]), change), []);
     });
     for (const [digest, why] of [
@@ -805,7 +818,7 @@ describe("the certificate authorities", () => {
       ["", /: what it holds could not be read whole; copy/],
     ] as const) {
       it(`a CA folder that cannot be handed over: ${digest}`, () =>
-        refused(refusals(held([etcd({ digest })], []), change), [why]));
+        assertRefusals(refusals(held([etcd({ digest })], []), change), [why]));
       it(`such a folder is accepted if it was copied to the successor manually: ${digest}`, () =>
         assert.deepEqual(
           refusals(withMaster(held([etcd({ digest })], []), master(1), { authority: [etcd({})] }), change),
@@ -814,8 +827,10 @@ describe("the certificate authorities", () => {
     }
     it("openssl is required only on a master that takes over a CA", () => {
       const without = (n: number) => withMaster(world, master(n), { openssl: false });
-      refused(refusals(without(2), change), [/^master-2\.example\.com: openssl is not there to prove OpenShift's CA/]);
-      refused(refusals(without(1), change), [/^master-1.* OpenShift's CA/, /^master-1.* etcd's CA/]);
+      assertRefusals(refusals(without(2), change), [
+        /^master-2\.example\.com: openssl is not there to prove OpenShift's CA/,
+      ]);
+      assertRefusals(refusals(without(1), change), [/^master-1.* OpenShift's CA/, /^master-1.* etcd's CA/]);
       assert.deepEqual(refusals(without(0), change), []);
     });
     it("a problem only causes a note if no host leaves", () => {
@@ -823,17 +838,17 @@ describe("the certificate authorities", () => {
       const state = withMaster(world, master(2), { authority: [etcd({ certificate: [foreign] })] });
       const { refusals: no, notes } = judge(state, none, four);
       assert.deepEqual(no, []);
-      refused(notes, [/^etcd 4 members/, /is not one but several/, /is not the cluster's/]);
+      assertRefusals(notes, [/^etcd 4 members/, /is not one but several/, /is not the cluster's/]);
     });
     it("a holder that is not first in the inventory causes a note", () => {
       const { world: state, change: last } = removalPlanOf(4, [3]);
       const { refusals: no, notes } = judge(
-        withMaster(state, master(2), { authority: [authorityFactsAt(etcdPath, "0B")] }),
+        withMaster(state, master(2), { authority: [caFactsAt(etcdPath, "0B")] }),
         last,
         four,
       );
       assert.deepEqual(no, []);
-      refused(notes, [
+      assertRefusals(notes, [
         /^etcd 4→3/,
         /^etcd loses master-3/,
         /: the drain moves 1 pod /,
@@ -847,7 +862,7 @@ describe("the certificate authorities", () => {
     const acknowledged = removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change;
     const gone = poweredOff(world, master(0));
     it("acknowledging that the host is gone is not enough", () =>
-      refused(refusals(gone, acknowledged), lostAuthorities(0)));
+      assertRefusals(refusals(gone, acknowledged), lostCaPatterns(0)));
     it("acknowledging authority-lost allows the change, and the manual steps are reported", () => {
       const lossy = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
       const { refusals: no, passing, notes, left } = judge(gone, lossy, four);
@@ -858,11 +873,14 @@ describe("the certificate authorities", () => {
       assert.match(left?.join("\n") ?? "", /a new authority for etcd: .*redeploy-ca\.yml/);
     });
     it("without an acknowledgement, both the lost CAs and the unreachable host are reported", () =>
-      refused(refusals(gone, change), [...lostAuthorities(0), /^master-0\.example\.com leaves and cannot be reached/]));
+      assertRefusals(refusals(gone, change), [
+        ...lostCaPatterns(0),
+        /^master-0\.example\.com leaves and cannot be reached/,
+      ]));
     it("only the other CA is refused if a remaining master holds one of the two", () =>
-      refused(
+      assertRefusals(
         refusals(withMaster(gone, master(2), { authority: holdsAll.slice(0, 1) }), acknowledged),
-        lostAuthorities(0).slice(1),
+        lostCaPatterns(0).slice(1),
       ));
     it("nothing is refused if a remaining master holds both CAs", () =>
       assert.deepEqual(refusals(withMaster(gone, master(2), { authority: holdsAll }), acknowledged), []));
@@ -884,48 +902,43 @@ describe("the certificate authorities", () => {
         archives: { [master(0)]: archives },
       });
       it("accepts both CAs from one archive", () =>
-        assert.deepEqual(refusals(withArchives(archivedAuthorityOf(holdsAll)), acknowledged), []));
+        assert.deepEqual(refusals(withArchives(archivedCaOf(holdsAll)), acknowledged), []));
       it("accepts each CA from a different archive", () =>
         assert.deepEqual(
-          refusals(
-            withArchives(archivedAuthorityOf(holdsAll.slice(1)), archivedAuthorityOf(holdsAll.slice(0, 1))),
-            acknowledged,
-          ),
+          refusals(withArchives(archivedCaOf(holdsAll.slice(1)), archivedCaOf(holdsAll.slice(0, 1))), acknowledged),
           [],
         ));
       it("refuses if the archives have only one of the two CAs", () =>
-        refused(
-          refusals(withArchives(archivedAuthorityOf(holdsAll.slice(0, 1))), acknowledged),
-          lostAuthorities(0).slice(1),
+        assertRefusals(
+          refusals(withArchives(archivedCaOf(holdsAll.slice(0, 1))), acknowledged),
+          lostCaPatterns(0).slice(1),
         ));
       it("refuses an archived CA without its key", () =>
-        refused(
+        assertRefusals(
           refusals(
-            withArchives(archivedAuthorityOf(holdsAll.map((authority) => ({ ...authority, key: false })))),
+            withArchives(archivedCaOf(holdsAll.map((authority) => ({ ...authority, key: false })))),
             acknowledged,
           ),
-          lostAuthorities(0),
+          lostCaPatterns(0),
         ));
       it("refuses an archive from another cluster", () =>
-        refused(
+        assertRefusals(
           refusals(
-            withArchives(archivedAuthorityOf([authorityFactsAt(etcdPath, "0A", { certificate: [sha256OfText("x")] })])),
+            withArchives(archivedCaOf([caFactsAt(etcdPath, "0A", { certificate: [sha256OfText("x")] })])),
             acknowledged,
           ),
           [
-            lostAuthorities(0)[0] ?? assert.fail(),
+            lostCaPatterns(0)[0] ?? assert.fail(),
             /^etcd's CA .* is not the cluster's: found \/srv\/backups\/.* \(of master-0\.example\.com\): \/etc\/etcd\/ca, ca\.crt/,
           ],
         ));
       it("ignores an archive from another cluster if a remaining master holds the CA", () => {
-        const old = withArchives(
-          archivedAuthorityOf([authorityFactsAt(etcdPath, "FF", { certificate: [sha256OfText("x")] })]),
-        );
+        const old = withArchives(archivedCaOf([caFactsAt(etcdPath, "FF", { certificate: [sha256OfText("x")] })]));
         assert.deepEqual(refusals(withMaster(old, master(1), { authority: holdsAll }), acknowledged), []);
       });
       it("uses an encrypted archive only if an identity is configured", () => {
-        const state = withArchives({ ...archivedAuthorityOf(holdsAll), stored });
-        refused(refusals(state, acknowledged), [
+        const state = withArchives({ ...archivedCaOf(holdsAll), stored });
+        assertRefusals(refusals(state, acknowledged), [
           /holds OpenShift's CA .*; archives in \.\/backups\/master-0\.example\.com are encrypted: name .*backup\.identity$/,
           /holds etcd's CA .*backup\.identity$/,
         ]);
@@ -983,9 +996,9 @@ describe("only problems that may clear by themselves are temporary refusals", ()
       ["at adoption", undefined, changeWithout(4, [])],
     ] as const)
       it(`${what}, ${when}`, () => {
-        const { refusals: lasting, passing } = judge(state, asked, before);
-        assert.deepEqual(lasting, []);
-        refused(passing, expected);
+        const { refusals: permanent, passing } = judge(state, asked, before);
+        assert.deepEqual(permanent, []);
+        assertRefusals(passing, expected);
       });
   it("a healthy cluster has no temporary refusals", () => assert.deepEqual(judge(world, change, four).passing, []));
   it("does not wait for the leaving master's API or server", () => {
@@ -996,9 +1009,9 @@ describe("only problems that may clear by themselves are temporary refusals", ()
     it(`does not wait for a remaining master whose server is ${now}`, () =>
       assert.deepEqual(judge(status(world, lb0, "master1", now), change, four).passing, []));
   it("temporary and permanent refusals are listed separately", () => {
-    const { refusals: lasting, passing } = judge(unreachable(slow, lb0), change, four);
-    refused(lasting, [/^the load balancer lb-0\.example\.com cannot be reached/]);
-    refused(passing, [sentences.slow]);
+    const { refusals: permanent, passing } = judge(unreachable(slow, lb0), change, four);
+    assertRefusals(permanent, [/^the load balancer lb-0\.example\.com cannot be reached/]);
+    assertRefusals(passing, [sentences.slow]);
   });
   it("a permanent problem is never a temporary refusal", () => {
     for (const state of [
@@ -1009,8 +1022,8 @@ describe("only problems that may clear by themselves are temporary refusals", ()
       { ...world, inventory: { unreachable: "ENOENT" } },
       unreachable(world, master(3)),
     ]) {
-      const { refusals: lasting, passing } = judge(state, change, four);
-      assert.ok(lasting.length > 0);
+      const { refusals: permanent, passing } = judge(state, change, four);
+      assert.ok(permanent.length > 0);
       assert.deepEqual(passing, []);
     }
   });
@@ -1039,7 +1052,9 @@ describe("the leaving host is gone", () => {
   it("is allowed if that is acknowledged with the host's name", () =>
     assert.deepEqual(refusals(world, changeWithout(4, [3], [`host-gone:${master(3)}`])), []));
   it("is refused if the acknowledgement has another host's name", () =>
-    refused(refusals(world, changeWithout(4, [3], [`host-gone:${master(2)}`])), [/acknowledge `host-gone:master-3/]));
+    assertRefusals(refusals(world, changeWithout(4, [3], [`host-gone:${master(2)}`])), [
+      /acknowledge `host-gone:master-3/,
+    ]));
   it("a remaining master cannot be acknowledged as gone", () => {
     const found = refusals(unreachable(whole, master(2)), changeWithout(4, [3], [`host-gone:${master(2)}`]));
     assert.ok(found.some((message) => /^master-2\.example\.com cannot be reached/.test(message)));
@@ -1078,7 +1093,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
         { memberId: memberIdOf(2), alarm: "CORRUPT" },
       ],
     }));
-    refused(refusals(half, change, mastersOf(3)), [
+    assertRefusals(refusals(half, change, mastersOf(3)), [
       /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: /,
       /^etcd has an alarm: CORRUPT on member fd422379fda50e48: /,
       /^2 masters are left: acknowledge `below-three-masters` to accept it$/,
@@ -1089,7 +1104,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
     const { world, change } = removalPlanOf(4, [3]);
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     const state = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
-    refused(refusals(state, change), [
+    assertRefusals(refusals(state, change), [
       /^the etcd member on master-1\.example\.com is not healthy \(Error: context deadline exceeded\): .*; repair it first, or retire/,
     ]);
   });
@@ -1103,7 +1118,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
       half,
       withMaster(half, master(3), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
     ])
-      refused(refusals(state, change), [
+      assertRefusals(refusals(state, change), [
         /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
       ]);
   });
@@ -1113,7 +1128,7 @@ describe("notes", () => {
   const { world, change } = removalPlanOf(4, [3]);
   it("warns if only one master is left", () => {
     const { world: two, change: last } = removalPlanOf(2, [1], ["below-three-masters"]);
-    assert.deepEqual(judged(two, last, mastersOf(2)), {
+    assert.deepEqual(refusalsAndNotes(two, last, mastersOf(2)), {
       refusals: [],
       passing: [],
       notes: [
@@ -1145,9 +1160,9 @@ describe("notes", () => {
       settings: { ...wanted.settings, loadBalancers: { ...wanted.settings.loadBalancers, f5 } },
     });
     const expected = /^f5: its own health check must notice when a staying master's API restarts/m;
-    const judged = judge(world, withF5(change), four);
-    assert.match(judged.notes.join("\n"), expected);
-    assert.deepEqual([judged.refusals, judged.passing], [[], []]);
+    const refusalsAndNotes = judge(world, withF5(change), four);
+    assert.match(refusalsAndNotes.notes.join("\n"), expected);
+    assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.passing], [[], []]);
     assert.doesNotMatch(notes(world), expected);
     const adopted = removalPlanOf(4, []);
     assert.doesNotMatch(judge(adopted.world, withF5(adopted.change), four).notes.join("\n"), expected);

@@ -4,12 +4,12 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import {
   type CredentialFacts,
-  credentialFacts,
+  parseCredentialFacts,
   credentialsScript,
 } from "../../../providers/cluster/credentials/facts.ts";
 import { type RetiredAs, credentialsOf } from "../../../providers/cluster/credentials/table.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
-import { PlayedHost, real } from "../../support/fake-host.ts";
+import { FakeShellHost, findTool } from "../../support/fake-host.ts";
 
 export const listingTools = ["find", "id", "xargs", "sha256sum", "shred"];
 export const localMounts = "rootfs / rootfs rw 0 0\nproc /proc proc rw 0 0\n/dev/vda1 / xfs rw 0 0\n";
@@ -38,7 +38,7 @@ export const stockKubeconfig = kubeconfigText(
   ["public.example.com", otherAuthority + ownAuthority],
 );
 
-export class CredentialTree extends PlayedHost {
+export class CredentialTree extends FakeShellHost {
   readonly root = this.at("root");
 
   constructor(files: Readonly<Record<string, string>> = {}) {
@@ -57,7 +57,7 @@ export class CredentialTree extends PlayedHost {
     const table = credentialsOf("master-3", "/backup", options.as);
     const { stdout } = await this.run(credentialsScript(table, this.root), options.shell);
     assert.doesNotMatch(Buffer.from(stdout, "base64").toString(), /LABCANARY/);
-    return credentialFacts(stdout, table);
+    return parseCredentialFacts(stdout, table);
   }
 
   /** Returns a host that accepts standard input, and only runs scripts that are confined to the tree. */
@@ -67,7 +67,7 @@ export class CredentialTree extends PlayedHost {
       const input =
         typeof stdin === "function" ? Buffer.concat((await stdin().toArray()) as Buffer[]) : Buffer.from(stdin);
       const env = { PATH: `${this.at("bin")}:${process.env["PATH"] ?? ""}`, LC_ALL: "C", HERE: this.folder };
-      const ran = spawnSync(real(shell) ?? shell, ["-c", script], { argv0: "sh", env, input, encoding: "utf8" });
+      const ran = spawnSync(findTool(shell) ?? shell, ["-c", script], { argv0: "sh", env, input, encoding: "utf8" });
       if (ok !== "any" && ran.status !== 0) throw new Error(ran.stderr);
       return { code: ran.status, stdout: ran.stdout, stderr: ran.stderr };
     };

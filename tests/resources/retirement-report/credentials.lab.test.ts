@@ -7,15 +7,15 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { credentialFacts, credentialsScript } from "../../../providers/cluster/credentials/facts.ts";
+import { parseCredentialFacts, credentialsScript } from "../../../providers/cluster/credentials/facts.ts";
 import { credentialTable, rotationAdvice } from "../../../providers/cluster/credentials/table.ts";
-import { PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
-import { printedProbe, probed } from "../../support/world.ts";
+import { FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
+import { decodeProbeOutput, probeOutput } from "../../support/world.ts";
 import { listingTools, localMounts } from "./credential-tree.ts";
 
 const name = "master-3.example.com";
 const table = credentialTable(name, "/backup");
-const host = new PlayedHost([...listingTools, "openssl"]);
+const host = new FakeShellHost([...listingTools, "openssl"]);
 const tree = (path: string): string => host.at("root", path);
 
 /** Creates a certificate and its key, and returns both texts. */
@@ -66,7 +66,7 @@ describe("a host with keys", () => {
     it(`with ${shell}, lists the credentials with their subjects and expiry dates, but never a key`, async () => {
       const { code, stdout, stderr } = await host.run(credentialsScript(table, host.at("root")), shell);
       assert.deepEqual([code, stderr], [0, ""]);
-      const { found, openssl, whole } = credentialFacts(stdout, table);
+      const { found, openssl, whole } = parseCredentialFacts(stdout, table);
       assert.deepEqual([openssl, whole], [true, true]);
       assert.deepEqual(
         found.map(({ path, subject, files, token }) => [path, subject ?? (token === true ? "a token" : (files ?? ""))]),
@@ -91,17 +91,17 @@ describe("a host with keys", () => {
       );
       const days = (Date.parse(found[0]?.notAfter ?? "") - Date.now()) / 86_400_000;
       assert.ok(days > 398 && days < 401, `${days} days`);
-      const all = printedProbe(stdout);
+      const all = decodeProbeOutput(stdout);
       assert.doesNotMatch(all, /LABCANARY|PRIVATE|BEGIN/);
       assert.doesNotMatch(all, /[A-Za-z0-9+/]{60}/, "nothing that looks like a key in base64");
     });
-    it(`${shell} accepts the script`, () => assert.equal(syntaxOf(credentialsScript(table), shell), ""));
+    it(`${shell} accepts the script`, () => assert.equal(syntaxErrorsOf(credentialsScript(table), shell), ""));
   }
   it("without openssl, lists the files and reports that they could not be inspected", async () => {
-    const bare = new PlayedHost(listingTools);
+    const bare = new FakeShellHost(listingTools);
     try {
       const { stdout } = await bare.run(credentialsScript(table, host.at("root")));
-      const { found, openssl } = credentialFacts(stdout, table);
+      const { found, openssl } = parseCredentialFacts(stdout, table);
       assert.deepEqual([openssl, found.length, found[0]?.subject], [false, 16, undefined]);
     } finally {
       bare.remove();
@@ -109,12 +109,13 @@ describe("a host with keys", () => {
   });
   it("finds nothing on a host without credentials", async () => {
     const { stdout } = await host.run(credentialsScript(table, host.at("nothing")));
-    assert.deepEqual(credentialFacts(stdout, table), { found: [], openssl: true, whole: true });
+    assert.deepEqual(parseCredentialFacts(stdout, table), { found: [], openssl: true, whole: true });
   });
 });
 
 describe("untrusted output from a host", () => {
-  const read = (...lines: string[]) => credentialFacts(probed({ credentials: lines.join("\n") }), table).found;
+  const read = (...lines: string[]) =>
+    parseCredentialFacts(probeOutput({ credentials: lines.join("\n") }), table).found;
   it("malformed lines are ignored", () =>
     assert.deepEqual(
       read("file 99 /x", "file 0 relative", "subject=CN=nobody", "folder 0 many /x", "file 0", "folder 0 0 /etc/empty"),
@@ -141,7 +142,7 @@ describe("untrusted output from a host", () => {
   it("only a limited number of lines is read, and truncated output is marked as incomplete", () => {
     const long = Array.from({ length: 11_000 }, (_, n) => `file 0 /${n}`);
     assert.equal(read(...long).length, 10_000);
-    assert.equal(credentialFacts("", table).whole, false);
+    assert.equal(parseCredentialFacts("", table).whole, false);
   });
 });
 

@@ -15,9 +15,9 @@ import {
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { planBackups } from "../../../providers/backup/plan.ts";
-import { objectionToDestroying } from "../../../providers/checks/destroying-credentials.ts";
+import { findReasonNotToDestroy } from "../../../providers/checks/destroying-credentials.ts";
 import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
-import { hashedFiles, hashedFilesScript } from "../../../providers/cluster/credentials/facts.ts";
+import { parseHashedFiles, hashedFilesScript } from "../../../providers/cluster/credentials/facts.ts";
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -29,11 +29,11 @@ import { retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import {
   master,
   masterAddress,
-  probed,
+  probeOutput,
   removalPlanOf,
   unreachable,
   withCluster,
@@ -85,7 +85,7 @@ const notOurs = {
   "/etc/pki/shop.key": "elsewhere",
 };
 
-let host: PlayedHost;
+let host: FakeShellHost;
 let lines: string[];
 const root = (): string => host.at("root");
 const at = (path: string): string => join(root(), path);
@@ -140,7 +140,7 @@ const destroy = (world?: World, more?: object): Promise<void> =>
 
 beforeEach(() => {
   lines = [];
-  host = new PlayedHost(listingTools);
+  host = new FakeShellHost(listingTools);
   for (const [path, text] of Object.entries({ ...saved, ...unsaved, ...notOurs })) host.file(`root${path}`, text);
   symlinkSync("kubelet-client-1.pem", at("/etc/origin/node/certificates/kubelet-client-current.pem"));
   symlinkSync(at("/etc/pki/shop.key"), at("/etc/origin/master/named_certificates/linked.key"));
@@ -167,7 +167,7 @@ describe("on the host", () => {
     assert.match(lines.at(-1) ?? "", /left there/);
   });
   it("the next run finishes after a kill", async () => {
-    const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
+    const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     await host.run(destroyFilesScript(machine, files.slice(0, 3), root()));
     assert.ok(there(saved).length > 0 && there(saved).length < Object.keys(saved).length);
     await destroy();
@@ -175,7 +175,7 @@ describe("on the host", () => {
   });
   it("skips the permission check if there are no credentials", async () => {
     host.remove();
-    host = new PlayedHost(listingTools);
+    host = new FakeShellHost(listingTools);
     host.file("root/proc/mounts", localMounts);
     await destroy(before.world);
     assert.deepEqual(lines, [`${name}: none of the credentials that may be destroyed is there`]);
@@ -193,7 +193,7 @@ describe("on the host", () => {
   });
   for (const shell of shells)
     it(`with ${shell}, changes nothing on another machine or if the content differs`, async () => {
-      const files = hashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
+      const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
       assert.equal(files.length, 12);
       const other = await host.run(destroyFilesScript("0".repeat(32), files, root()), shell);
       assert.deepEqual([other.code, other.stderr], [3, "this is another machine\n"]);
@@ -211,7 +211,7 @@ describe("on the host", () => {
     assert.equal(host.read("root/etc/origin/master/copy.key"), "ca key");
   });
   it("a file is kept if its folder has become a network mount since it was listed", async () => {
-    const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
+    const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
     const { stderr } = await host.run(destroyFilesScript(machine, files, root()));
     assert.deepEqual(there(saved), ["/root/.kube/config"]);
@@ -247,8 +247,10 @@ describe("on the host", () => {
       ...paths.map((path) => `file 0 ${path}\nsha256 ${sha256("")}`),
       `folder 0 1 /etc/origin/logging\nheld ${sha256("")}  ./etc/shadow\nend`,
     ].join("\n");
-    assert.deepEqual(hashedFiles(probed({ files }), table), [{ path: "/etc/etcd/peer.key", sha256: sha256("") }]);
-    assert.equal(hashedFiles(probed({ files: "" }), table), undefined);
+    assert.deepEqual(parseHashedFiles(probeOutput({ files }), table), [
+      { path: "/etc/etcd/peer.key", sha256: sha256("") },
+    ]);
+    assert.equal(parseHashedFiles(probeOutput({ files: "" }), table), undefined);
   });
 });
 
@@ -295,7 +297,7 @@ describe("nothing is destroyed", () => {
     string,
     World,
     RegExp | undefined,
-    Partial<Parameters<typeof objectionToDestroying>[1]>?,
+    Partial<Parameters<typeof findReasonNotToDestroy>[1]>?,
   ])[] = [
     ["it has left", retiredChange, undefined],
     ["it cannot be reached", unreachable(retiredChange, name), /could not be asked \(.*Timed out/],
@@ -341,7 +343,7 @@ describe("nothing is destroyed", () => {
   ];
   for (const [what, world, why, more] of cases)
     it(what, () => {
-      const objection = objectionToDestroying(name, { world, change, known, here: "", ...more });
+      const objection = findReasonNotToDestroy(name, { world, change, known, here: "", ...more });
       if (why === undefined) assert.equal(objection, undefined);
       else assert.match(objection ?? "", why);
     });

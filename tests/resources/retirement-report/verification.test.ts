@@ -1,46 +1,46 @@
 /** Tests the verification of the cluster at the end of a run, with fake hosts and a fake clock. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { noteHeartbeats } from "../../../providers/actions/collect-cluster.ts";
+import { recordHeartbeats } from "../../../providers/actions/collect-cluster.ts";
 import { withFirstSeen } from "../../../providers/cluster/api/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
-import { proveCluster } from "../../../providers/resources/retirement-report/apply.ts";
-import { planProof } from "../../../providers/resources/retirement-report/plan.ts";
-import { withPlayedClock } from "../../support/fake-clock.ts";
+import { verifyCluster } from "../../../providers/resources/retirement-report/apply.ts";
+import { planVerification } from "../../../providers/resources/retirement-report/plan.ts";
+import { withFakeClock } from "../../support/fake-clock.ts";
 import { leaderRowOf, leasesPart, podRowOf, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
-  type Given,
+  type FakePart,
   changeWithout,
   healthyWorld,
   master,
-  probed,
+  probeOutput,
   removalPlanOf,
   startedAt,
 } from "../../support/world.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
-const begun = Date.parse("2026-06-01T12:00:00Z");
+const testStartTime = Date.parse("2026-06-01T12:00:00Z");
 const clusterNodes = [master(0), master(1), master(2), "node-0.example.com"];
 const stopped = "Kubelet stopped posting node status.";
-const secondsSinceStart = (): number => (Date.now() - begun) / 1000;
-const time = (at: number): string => new Date(begun + at * 1000).toISOString().replace(/\.\d+Z/, "Z");
+const secondsSinceStart = (): number => (Date.now() - testStartTime) / 1000;
+const time = (at: number): string => new Date(testStartTime + at * 1000).toISOString().replace(/\.\d+Z/, "Z");
 /** Returns the time of the last heartbeat. A 3.11 kubelet sends one every 10 s. */
-const beat = (): string => time(Math.floor(secondsSinceStart() / 10) * 10);
+const lastHeartbeat = (): string => time(Math.floor(secondsSinceStart() / 10) * 10);
 const leaseObject = (name: string, at = secondsSinceStart()): string => leaderRowOf(name, master(0), time(at));
 const nodeRow = (name: string, status: string, lastHeartbeatTime: string, message = ""): string =>
   rowOf({ name, status, lastHeartbeatTime, message });
 
 /** A healthy fake cluster. Each test changes one aspect of it. */
 class FakeCluster {
-  node: (name: string) => string = (name) => nodeRow(name, "True", beat(), "kubelet is posting ready status");
+  node: (name: string) => string = (name) => nodeRow(name, "True", lastHeartbeat(), "kubelet is posting ready status");
   names: readonly string[] = clusterNodes;
   pending = "";
   scheduler: () => string = () => leaseObject("kube-scheduler");
-  parts: () => Record<string, Given> = () => ({});
+  parts: () => Record<string, FakePart> = () => ({});
   before = withFirstSeen({ pods: {} }, world.cluster);
   /** The last API was started 20 s ago. */
-  since = begun / 1000 - 20;
+  since = testStartTime / 1000 - 20;
   asked: string[] = [];
   readonly said: string[] = [];
 
@@ -50,7 +50,7 @@ class FakeCluster {
     const host = (name: string) => ({
       ask: () => {
         this.asked.push(name);
-        const stdout = probed({
+        const stdout = probeOutput({
           nodes: rowsPart(...this.names.map((name) => this.node(name))),
           beats: ['error: the server doesn\'t have a resource type "leases"\n', 1],
           pending: rowsPart(this.pending),
@@ -72,11 +72,11 @@ class FakeCluster {
 
   async proved(): Promise<readonly string[]> {
     const { context } = this;
-    const [step] = planProof(world, change);
+    const [step] = planVerification(world, change);
     assert.ok(step?.do === "prove-cluster");
     let troubles: readonly string[] = ["it did not end"];
     assert.equal(
-      await withPlayedClock(async () => ({ troubles } = await proveCluster(context, { ...step, since: this.since }))),
+      await withFakeClock(async () => ({ troubles } = await verifyCluster(context, { ...step, since: this.since }))),
       undefined,
     );
     return troubles;
@@ -84,19 +84,19 @@ class FakeCluster {
 }
 let cluster: FakeCluster;
 beforeEach(() => {
-  mock.timers.enable({ apis: ["setTimeout", "Date"], now: begun });
+  mock.timers.enable({ apis: ["setTimeout", "Date"], now: testStartTime });
   cluster = new FakeCluster();
 });
 afterEach(() => mock.timers.reset());
 
 describe("the plan", () => {
   it("has one step with the time of the latest API start if a host leaves", () => {
-    const steps = planProof(world, change);
+    const steps = planVerification(world, change);
     assert.equal(steps.length, 1);
     assert.ok(steps[0]?.do === "prove-cluster" && steps[0].since === startedAt);
     assert.match(steps[0].title, /every Node is Ready.*120 s at most; nothing is changed$/);
   });
-  it("is empty if no host leaves", () => assert.deepEqual(planProof(healthyWorld(4), changeWithout(4, [])), []));
+  it("is empty if no host leaves", () => assert.deepEqual(planVerification(healthyWorld(4), changeWithout(4, [])), []));
 });
 
 describe("the verification succeeds", () => {
@@ -106,14 +106,14 @@ describe("the verification succeeds", () => {
   });
   it("immediately if the last heartbeats are much later than the latest API start", async () => {
     cluster.node = (name) => nodeRow(name, "True", time(0));
-    cluster.since = begun / 1000 - 100;
+    cluster.since = testStartTime / 1000 - 100;
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() < 10);
   });
   it("using the Nodes' leases if their conditions are only written every five minutes", async () => {
     cluster.node = (name) => nodeRow(name, "True", "2020-01-01T00:00:00Z");
     cluster.parts = () => ({
-      beats: leasesPart(Object.fromEntries(clusterNodes.map((name) => [name, { renewTime: beat() }]))),
+      beats: leasesPart(Object.fromEntries(clusterNodes.map((name) => [name, { renewTime: lastHeartbeat() }]))),
     });
     assert.deepEqual(await cluster.proved(), []);
   });
@@ -121,7 +121,7 @@ describe("the verification succeeds", () => {
     cluster.node = (name) =>
       name === master(1) && secondsSinceStart() < 60
         ? nodeRow(name, "Unknown", time(0), stopped)
-        : nodeRow(name, "True", beat());
+        : nodeRow(name, "True", lastHeartbeat());
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() >= 60);
   });
@@ -129,19 +129,19 @@ describe("the verification succeeds", () => {
 
 describe("heartbeats that were recorded after the last restart", () => {
   it("avoid a further wait if each Node has sent a newer one", async () => {
-    await noteHeartbeats(cluster.context);
+    await recordHeartbeats(cluster.context);
     mock.timers.tick(10_000);
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
   });
   it("are not sufficient on their own", async () => {
-    cluster.node = (name) => nodeRow(name, "True", name === master(2) ? time(0) : beat());
-    await noteHeartbeats(cluster.context);
+    cluster.node = (name) => nodeRow(name, "True", name === master(2) ? time(0) : lastHeartbeat());
+    await recordHeartbeats(cluster.context);
     assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
   });
   it("are missing if the cluster did not answer, so the verification waits as usual", async () => {
     cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1] });
-    await noteHeartbeats(cluster.context);
+    await recordHeartbeats(cluster.context);
     cluster.parts = () => ({});
     mock.timers.tick(10_000);
     assert.deepEqual(await cluster.proved(), []);
@@ -152,7 +152,7 @@ describe("heartbeats that were recorded after the last restart", () => {
 describe("a Node", () => {
   const down = (...names: readonly string[]) => {
     cluster.node = (name) =>
-      names.includes(name) ? nodeRow(name, "Unknown", time(-90), stopped) : nodeRow(name, "True", beat());
+      names.includes(name) ? nodeRow(name, "Unknown", time(-90), stopped) : nodeRow(name, "True", lastHeartbeat());
   };
   it("that is NotReady is reported after two minutes", async () => {
     down(master(1));
@@ -176,7 +176,7 @@ describe("a Node", () => {
     ]);
   });
   it("that is Ready but sends no heartbeats is reported", async () => {
-    cluster.node = (name) => nodeRow(name, "True", name === master(2) ? "2020-01-01T00:00:00Z" : beat());
+    cluster.node = (name) => nodeRow(name, "True", name === master(2) ? "2020-01-01T00:00:00Z" : lastHeartbeat());
     assert.deepEqual(await cluster.proved(), [
       "master-2.example.com is called Ready, but sent no heartbeat since the last API restarted; look at the node service there",
     ]);

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withdrawEndpoint } from "../../../providers/actions/apply-withdraw-endpoint.ts";
-import { endpointScript } from "../../../providers/cluster/api/endpoint-scripts.ts";
+import { removeEndpointScript } from "../../../providers/cluster/api/endpoint-scripts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
-import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { master, removalPlanOf } from "../../support/world.ts";
 
 const [m0, m1, m2, m3] = [0, 1, 2, 3].map(master) as [string, string, string, string];
@@ -27,7 +27,7 @@ const withMembersOn = (...members: readonly string[]): Change =>
   );
 
 /** Returns the commands (`lease` and `endpoint`) that each host receives, in order. */
-async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked: string[]; said: string[] }> {
+async function commandsByHost(name: string, wanted: Change, broken = ""): Promise<{ asked: string[]; said: string[] }> {
   const [all, lines]: [string[], string[]] = [[], []];
   const host = (called: string, address: string) => ({
     name: called,
@@ -48,8 +48,8 @@ async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked
 
 describe("an API's address is removed from the kubernetes service", () => {
   it("through one other master that also runs an etcd member", async () => {
-    assert.deepEqual((await asked(m0, change)).asked, [`${m1}: lease, endpoint`]);
-    assert.deepEqual((await asked(m3, change)).asked, [`${m0}: lease, endpoint`]);
+    assert.deepEqual((await commandsByHost(m0, change)).asked, [`${m1}: lease, endpoint`]);
+    assert.deepEqual((await commandsByHost(m3, change)).asked, [`${m0}: lease, endpoint`]);
   });
   it("with separate etcd hosts, through an etcd host for the lease and through a master for the endpoint", async () => {
     const [name, address] = ["etcd-0.example.com", "192.0.2.50"];
@@ -57,14 +57,14 @@ describe("an API's address is removed from the kubernetes service", () => {
       ...stayingHosts(withMembersOn()),
       [name]: { address, roles: ["etcd"] as const },
     });
-    assert.deepEqual((await asked(m0, apart)).asked, [`${name}: lease`, `${m1}: endpoint`]);
+    assert.deepEqual((await commandsByHost(m0, apart)).asked, [`${name}: lease`, `${m1}: endpoint`]);
   });
   it("preferably through a master that runs etcd, if only some masters do", async () => {
-    assert.deepEqual((await asked(m0, withMembersOn(m0, m2))).asked, [`${m2}: lease, endpoint`]);
-    assert.deepEqual((await asked(m0, withMembersOn(m0))).asked, [`${m0}: lease`, `${m1}: endpoint`]);
+    assert.deepEqual((await commandsByHost(m0, withMembersOn(m0, m2))).asked, [`${m2}: lease, endpoint`]);
+    assert.deepEqual((await commandsByHost(m0, withMembersOn(m0))).asked, [`${m0}: lease`, `${m1}: endpoint`]);
   });
   it("a failure is reported with its consequence, and does not stop the run", async () => {
-    const { said } = await asked(m0, change, m1);
+    const { said } = await commandsByHost(m0, change, m1);
     assert.deepEqual(said, [`pods may be sent to the API of ${m0} for up to 25 s after its end: it is away`]);
   });
 });
@@ -85,7 +85,7 @@ for (const shell of shells)
   describe(`the other APIs change the service at the same time (${shell})`, () => {
     for (const [what, looks, patches, places, code] of races)
       it(what, async (context) => {
-        const host = new PlayedHost();
+        const host = new FakeShellHost();
         context.after(() => host.remove());
         host.file("looks", looks.map((addresses) => `${addresses.join(" ")}\n`).join(""));
         host.file("patches", patches.map((status) => `${status}\n`).join(""));
@@ -94,7 +94,7 @@ for (const shell of shells)
           `next() { head -n 1 "$HERE/$1"; sed -i 1d "$HERE/$1"; }
 case $* in *" get "*) next looks | tr ' ' '\\n' ;; *) echo "$*" >>"$HERE/told"; exit "$(next patches)" ;; esac`,
         );
-        const answer = await host.run(endpointScript(own), shell);
+        const answer = await host.run(removeEndpointScript(own), shell);
         const patched = [...host.read("told").matchAll(/"remove","path":"\/subsets\/0\/addresses\/(\d+)"/g)];
         assert.deepEqual([patched.map(([, place]) => Number(place)), answer.code], [places, code], answer.stderr);
       });

@@ -21,12 +21,12 @@ export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled
 /** Returns the haproxy load balancers whose API pool has no server line for this host. */
 export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
   Object.entries(world.balancers).flatMap(([name, facts]) => {
-    const isIn = sightings.some(({ place, at }) => place === "server" && at === name);
-    return !isIn && isReachable<BalancerFacts>(facts) && hasPool(facts, change) ? [name] : [];
+    const isListed = sightings.some(({ place, at }) => place === "server" && at === name);
+    return !isListed && isReachable<BalancerFacts>(facts) && hasPool(facts, change) ? [name] : [];
   });
 
 const hasPool = (facts: BalancerFacts, change: Change): boolean =>
-  isCertain(() =>
+  falseIfRefused(() =>
     stayingMasters(change).some((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)).length > 0),
   );
 
@@ -34,22 +34,24 @@ const hasPool = (facts: BalancerFacts, change: Change): boolean =>
  * Returns, for each load balancer, the backup copy of its configuration which shows that this program removed the host.
  * Every run keeps copies, so a line in a copy is not enough: the journal must show that the run retired the host.
  */
-export function copiesOfTakenOut(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
-  const words = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
+export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
+  const aliases = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
   const names = [undeclared.name, ...undeclared.sightings.flatMap(({ name }) => name ?? [])];
-  const hasLeft = ({ left = [] }: KeptFile) =>
-    left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
+  const hasLeft = ({ left: isMissingElsewhere = [] }: KeptFile) =>
+    isMissingElsewhere.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
   const created = nodeOf(undeclared, world)?.created ?? 0;
   // A copy that is older than the Node is about an earlier master, and does not count.
-  const hasIt = (file: KeptFile) =>
+  const showsRemoval = (file: KeptFile) =>
     created <= file.at &&
     hasLeft(file) &&
-    isCertain(() =>
-      serverEntries(new HaproxyConfig([file])).some((entry) => words.has(canonicalAddress(addressPart(entry.address)))),
+    falseIfRefused(() =>
+      serverEntries(new HaproxyConfig([file])).some((entry) =>
+        aliases.has(canonicalAddress(addressPart(entry.address))),
+      ),
     );
   return Object.fromEntries(
     poolsWithout(undeclared, world, change).flatMap((name) => {
-      const copy = (world.undeclared?.kept[name] ?? []).find(hasIt);
+      const copy = (world.undeclared?.kept[name] ?? []).find(showsRemoval);
       return copy === undefined ? [] : [[name, copy.path]];
     }),
   );
@@ -72,14 +74,14 @@ export function isRetirementBegun(
   world: World,
   change: Change,
 ): boolean {
-  if (Object.keys(copiesOfTakenOut(undeclared, world, change)).length > 0) return true;
+  if (Object.keys(findRemovalEvidence(undeclared, world, change)).length > 0) return true;
   const hasNode = undeclared.sightings.some(({ place }) => place === "node");
   const hasPools = Object.values(change.settings.loadBalancers).some(({ kind }) => kind === "haproxy");
-  const left =
+  const isMissingElsewhere =
     hasLostMember(undeclared, host) ||
     !hasNode ||
     (hasPools ? poolsWithout(undeclared, world, change).length > 0 : nodeOf(undeclared, world)?.unschedulable === true);
-  return isApiDisabled(host) && left;
+  return isApiDisabled(host) && isMissingElsewhere;
 }
 
-const isCertain = (ask: () => boolean): boolean => undefinedIfRefused(ask) ?? false;
+const falseIfRefused = (test: () => boolean): boolean => undefinedIfRefused(test) ?? false;

@@ -2,27 +2,27 @@
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { FactSource } from "../../../engine/lifecycle/fact-access.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
-import { awaitValues, filterKeys, mapValues } from "../../../formats/collections.ts";
+import { mapValuesAsync, filterKeys, mapValues } from "../../../formats/collections.ts";
 import { ifReachable } from "../../../formats/facts.ts";
 import { haproxiesIn } from "../../../formats/settings.ts";
-import { undeclaredToVisit } from "./verdicts.ts";
+import { undeclaredToProbe } from "./verdicts.ts";
 
 /** Collects `world.undeclared`, or nothing if every master is declared. Never throws. */
 export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  const wanted = undeclaredToVisit(world, change);
-  if (Object.keys(wanted).length === 0) return {};
-  const unanswered = filterKeys(wanted, (name) => !(name in world.hosts));
-  const [hosts, kept] = await Promise.all([session.hosts(unanswered), lookAtKeptFiles(session, world)]);
+  const targets = undeclaredToProbe(world, change);
+  if (Object.keys(targets).length === 0) return {};
+  const notProbed = filterKeys(targets, (name) => !(name in world.hosts));
+  const [hosts, kept] = await Promise.all([session.hosts(notProbed), collectKeptFiles(session, world)]);
   return { undeclared: { hosts, kept } };
 }
 
-function lookAtKeptFiles(session: FactSource, world: World) {
+function collectKeptFiles(session: FactSource, world: World) {
   const balancers = mapValues(haproxiesIn(session.settings), ({ address }, name) => {
     const paths = ifReachable<BalancerFacts>(world.balancers[name])?.config.files.map(({ path }) => path) ?? [];
     return paths.length === 0 ? undefined : { address, paths };
   });
   const { probes } = session.driver;
-  return awaitValues(balancers, ({ address, paths }, name) =>
+  return mapValuesAsync(balancers, ({ address, paths }, name) =>
     probes.keptBalancerFiles(session.host(name, address), paths),
   );
 }

@@ -13,15 +13,15 @@ export interface UndeclaredHost {
 const namePreference = ["node", "masters", "new", "server", "member", "etcd", "initial-cluster", "client-url"] as const;
 
 /** The hosts are returned in the order of their first appearance. */
-export function hostsBehindSightings(sightings: readonly Sighting[]): UndeclaredHost[] {
+export function groupSightingsByHost(sightings: readonly Sighting[]): UndeclaredHost[] {
   let sets: Sighting[][] = [];
   for (const sighting of sightings) {
-    const its = sets.filter((set) => set.some((other) => isSameHost(sighting, other)));
-    const [first] = its;
+    const matching = sets.filter((set) => set.some((other) => isSameHost(sighting, other)));
+    const [first] = matching;
     if (first === undefined) sets.push([sighting]);
     else {
-      first.push(sighting, ...its.slice(1).flat());
-      sets = sets.filter((set) => set === first || !its.includes(set));
+      first.push(sighting, ...matching.slice(1).flat());
+      sets = sets.filter((set) => set === first || !matching.includes(set));
     }
   }
   return sets.map((set) => ({
@@ -39,26 +39,24 @@ const namesAt = (set: readonly Sighting[], place: Sighting["place"]): string[] =
   set.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
 /** Returns the reasons why the host cannot be identified. The list is empty if it can be. */
-export function contradictions({ sightings, addresses }: UndeclaredHost): string[] {
-  const several = (["node", "masters"] as const).flatMap((place) => {
+export function findContradictions({ sightings, addresses }: UndeclaredHost): string[] {
+  const nameConflicts = (["node", "masters"] as const).flatMap((place) => {
     const names = [...new Set(namesAt(sightings, place))];
     return names.length > 1
-      ? [`one address has several names (${names.map((name) => wordWithPlaces(sightings, name)).join("; ")})`]
+      ? [`one address has several names (${names.map((name) => describeAlias(sightings, name)).join("; ")})`]
       : [];
   });
   return [
-    ...several,
+    ...nameConflicts,
     ...(addresses.length > 1
-      ? [
-          `one name has several addresses (${addresses.map((address) => wordWithPlaces(sightings, address)).join("; ")})`,
-        ]
+      ? [`one name has several addresses (${addresses.map((address) => describeAlias(sightings, address)).join("; ")})`]
       : []),
   ];
 }
 
 /** Example output: `192.168.55.21 in the Nodes, the kubernetes service`. */
-const wordWithPlaces = (sightings: readonly Sighting[], word: string): string =>
-  `${word} in ${sightingsInWords(sightings.filter(({ name, address }) => name === word || address === word))}`;
+const describeAlias = (sightings: readonly Sighting[], alias: string): string =>
+  `${alias} in ${describeSightings(sightings.filter(({ name, address }) => name === alias || address === alias))}`;
 
 const placeTitles: Readonly<Record<Sighting["place"], string>> = {
   member: "etcd",
@@ -80,7 +78,7 @@ const placeDetail = ({ place, at, detail }: Sighting): string => {
 };
 
 /** Example output: `etcd (member 1f), the pool of lb-0 (master3, line 26), the inventory's [masters], [etcd]`. */
-export function sightingsInWords(sightings: readonly Sighting[]): string {
+export function describeSightings(sightings: readonly Sighting[]): string {
   const all = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
     const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];
     return `${title} ${truncatedList(details, 6)}`.trim();

@@ -7,12 +7,12 @@ import { stayingEtcd } from "../../../engine/model/members.ts";
 import { identityAtBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral } from "../../../formats/addresses.ts";
-import { hostAndPort, initialCluster } from "../../../formats/etcd/conf.ts";
+import { hostAndPort, parseInitialCluster } from "../../../formats/etcd/conf.ts";
 import { type HostAddresses, isReachable } from "../../../formats/facts.ts";
 import { apiLines, serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
 import type { Inventories } from "../../../formats/inventory/files.ts";
-import { pythonString } from "../../../formats/inventory/model/host-names.ts";
+import { unquotePython } from "../../../formats/inventory/model/host-names.ts";
 import { variableOf } from "../../../formats/inventory/model/resolve.ts";
 import { clientUrls } from "../../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
@@ -40,15 +40,15 @@ export interface Sighting {
 const sightingAt = (
   place: SightingPlace,
   at: string,
-  words: { name?: string; host?: string; detail?: string },
+  fields: { name?: string; host?: string; detail?: string },
 ): Sighting => {
-  const { name = "", host = "", detail = "" } = words;
+  const { name = "", host = "", detail = "" } = fields;
   const isIp = isIpLiteral(host);
-  const called = name !== "" ? name : isIp ? "" : host;
+  const hostName = name !== "" ? name : isIp ? "" : host;
   return {
     place,
     at,
-    name: called === "" ? undefined : canonicalAddress(called),
+    name: hostName === "" ? undefined : canonicalAddress(hostName),
     address: isIp ? canonicalAddress(host) : undefined,
     detail,
   };
@@ -57,13 +57,13 @@ const sightingAt = (
 /** Finds all references to hosts that match none of the `known` hosts by name or by address. */
 export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
   const all = { ...known, ...hostsOfStayingMembers(change) };
-  const knownWords = new Set(
+  const knownAliases = new Set(
     Object.entries(all).flatMap(([name, address]) =>
       [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),
     ),
   );
   const isKnown = ({ name, address }: Sighting) =>
-    [name, address].some((word) => word !== undefined && knownWords.has(word));
+    [name, address].some((word) => word !== undefined && knownAliases.has(word));
   return [
     ...etcdSightings(world, change),
     ...clusterSightings(world),
@@ -79,7 +79,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
 }
 
 /** Ignores a file that cannot be parsed, because another check refuses it. */
-const sightingsOrNone = (ask: () => Sighting[]): Sighting[] => undefinedIfRefused(ask) ?? [];
+const sightingsOrNone = (find: () => Sighting[]): Sighting[] => undefinedIfRefused(find) ?? [];
 
 function etcdSightings(world: World, change: Change): Sighting[] {
   return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {
@@ -113,12 +113,12 @@ function balancerSightings(name: string, facts: BalancerFacts, change: Change): 
     });
 }
 
-const sightedGroups = { masters: "masters", etcd: "etcd", new_masters: "new", new_etcd: "new" } as const;
+const placeByGroup = { masters: "masters", etcd: "etcd", new_masters: "new", new_etcd: "new" } as const;
 
 function inventorySightings({ inventory }: World): Sighting[] {
   if (!isReachable(inventory)) return [];
   const all = inventory.texts.read();
-  return Object.entries(sightedGroups).flatMap(([group, place]) =>
+  return Object.entries(placeByGroup).flatMap(([group, place]) =>
     (all.resolved.groups.get(group)?.hosts ?? []).map((name) => {
       const host = inventoryAddressOf(all, name);
       return isIpLiteral(name) ? sightingAt(place, group, { host: name }) : sightingAt(place, group, { name, host });
@@ -130,7 +130,7 @@ function inventorySightings({ inventory }: World): Sighting[] {
 function inventoryAddressOf({ resolved }: Inventories, name: string): string {
   const host = resolved.hosts.get(name);
   const values = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>
-    pythonString((host && variableOf(host, key))?.text ?? ""),
+    unquotePython((host && variableOf(host, key))?.text ?? ""),
   );
   return values.find(isIpLiteral) ?? "";
 }
@@ -144,7 +144,7 @@ function fileSightings(host: string, { files }: MasterFacts): Sighting[] {
       ),
     ),
     ...sightingsOrNone(() =>
-      (etcdConf === undefined ? [] : initialCluster(etcdConf.text)).map(({ name, url }) =>
+      (etcdConf === undefined ? [] : parseInitialCluster(etcdConf.text)).map(({ name, url }) =>
         sightingAt("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
       ),
     ),

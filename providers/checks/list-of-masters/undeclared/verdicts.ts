@@ -19,14 +19,14 @@ import { escapeControls } from "../../../formats/text/quote.ts";
 import type { RefusalCode } from "../../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import {
-  copiesOfTakenOut,
+  findRemovalEvidence,
   hasLostMember,
   isApiDisabled,
   isRetirementBegun,
   nodeOf,
   poolsWithout,
 } from "./begun-retirement.ts";
-import { type UndeclaredHost, contradictions, hostsBehindSightings, sightingsInWords } from "./hosts.ts";
+import { type UndeclaredHost, findContradictions, groupSightingsByHost, describeSightings } from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 
 export interface UndeclaredVerdict {
@@ -39,7 +39,7 @@ export interface UndeclaredVerdict {
 
 /** `known` lists the hosts to ignore, and must include the declared hosts. */
 export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
-  hostsBehindSightings(undeclaredSightings(world, change, known));
+  groupSightingsByHost(undeclaredSightings(world, change, known));
 
 const declaredMasters = (change: Change): HostAddresses => ({
   ...stayingAs(change, "master"),
@@ -50,10 +50,11 @@ const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly Sighti
   all.some(({ place }) => places.includes(place));
 
 /** Checks whether anything lists the host as a master. Being an etcd member is not enough. */
-export const isNamedMaster = (undeclared: UndeclaredHost): boolean =>
+export const isListedAsMaster = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "node", "server", "endpoint", "masters");
 /** Checks whether the host is active in the cluster as an etcd member, a Node or an API endpoint. */
-export const isAtWork = (undeclared: UndeclaredHost): boolean => isSeenIn(undeclared, "member", "node", "endpoint");
+export const isActiveInCluster = (undeclared: UndeclaredHost): boolean =>
+  isSeenIn(undeclared, "member", "node", "endpoint");
 
 /** Checks whether the host was set up as an etcd member and the APIs still list it, although etcd does not. */
 export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
@@ -64,12 +65,14 @@ export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
 /** Returns the undeclared masters that can be contacted, because they have a name and a single address. */
-export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
+export const undeclaredToProbe = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, declaredMasters(change))
       .filter(
         (undeclared) =>
-          isNamedMaster(undeclared) && !isSeenIn(undeclared, "new") && whyUnclear(undeclared, change) === undefined,
+          isListedAsMaster(undeclared) &&
+          !isSeenIn(undeclared, "new") &&
+          findAmbiguity(undeclared, change) === undefined,
       )
       .map((undeclared) => [undeclared.name, firstAddressOf(undeclared)]),
   );
@@ -77,84 +80,84 @@ export const undeclaredToVisit = (world: World, change: Change): HostAddresses =
 /** Returns the undeclared hosts whose retirement the first run finishes. */
 export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
-    judgeUndeclared(world, change)
+    classifyUndeclared(world, change)
       .filter(({ says }) => says === "leaves")
       .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
 /** Evaluates undeclared masters and stale references. `checkMembers` refuses a host that is only an etcd member. */
-export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
+export const classifyUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
   undeclaredHosts(world, change, declaredMasters(change)).flatMap(
-    (undeclared) => judgeUndeclaredHost(undeclared, world, change) ?? [],
+    (undeclared) => classifyHost(undeclared, world, change) ?? [],
   );
 
-function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
-  const alive = isAtWork(undeclared);
+function classifyHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
+  const isActive = isActiveInCluster(undeclared);
   const verdict = (says: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, says, text });
   const refused = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
-    if (!alive) return verdict("told", `${text}; it stays as it is`);
-    const refusal = new Refusal(code, text, { about: undeclaredInWords(undeclared), risks });
+    if (!isActive) return verdict("told", `${text}; it stays as it is`);
+    const refusal = new Refusal(code, text, { about: describeHost(undeclared), risks });
     return { undeclared, says: "refused", text, refusal };
   };
-  if (isSeenIn(undeclared, "new") && (alive || isNamedMaster(undeclared)))
+  if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
     return refused(
       "scale-up-unfinished",
-      `${undeclaredInWords(undeclared)} is not declared and is being added, as ${placeInWords(undeclared, "new")} says, so its retirement is not begun (seen in ${allPlacesInWords(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
+      `${describeHost(undeclared)} is not declared and is being added, as ${describePlace(undeclared, "new")} says, so its retirement is not begun (seen in ${describePlaces(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
     );
-  if (!isNamedMaster(undeclared))
-    return alive || isSeenIn(undeclared, "new") ? undefined : verdict("told", onlyTextNote(undeclared));
+  if (!isListedAsMaster(undeclared))
+    return isActive || isSeenIn(undeclared, "new") ? undefined : verdict("told", staleReferenceNote(undeclared));
   if (isOtherHostsServer(undeclared, change)) return undefined;
   const unlisted = mastersBehindAlias(undeclared, world, change);
   if (unlisted.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
     return verdict(
       "told",
-      `${undeclaredInWords(undeclared)} in ${allPlacesInWords(undeclared)} has no address there, and may be ${unlisted.join(" or ")}: give it an ansible_host, or declare the master by that name`,
+      `${describeHost(undeclared)} in ${describePlaces(undeclared)} has no address there, and may be ${unlisted.join(" or ")}: give it an ansible_host, or declare the master by that name`,
     );
-  const unclear = whyUnclear(undeclared, change);
+  const unclear = findAmbiguity(undeclared, change);
   if (unclear !== undefined)
     return refused(
       "undeclared-unclear",
-      `${undeclaredInWords(undeclared)} is not declared, and which host it is cannot be told: ${unclear} (seen in ${allPlacesInWords(undeclared)}): correct what is wrong there, or declare it`,
+      `${describeHost(undeclared)} is not declared, and which host it is cannot be told: ${unclear} (seen in ${describePlaces(undeclared)}): correct what is wrong there, or declare it`,
     );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
-    const why = host?.unreachable ?? "it was not looked at";
+    const reason = host?.unreachable ?? "it was not looked at";
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
       return refused(
         "undeclared-working",
-        `${undeclaredInWords(undeclared)} is not declared, cannot be reached (${why}), and works: its Node is Ready. ${howToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
+        `${describeHost(undeclared)} is not declared, cannot be reached (${reason}), and works: its Node is Ready. ${declareAdvice(undeclared)}; or, if it is to go now, make SSH to it work, ` +
           `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
       );
     const risk = `host-gone:${undeclared.name}`;
     if (change.settings.acknowledge.includes(risk))
       return verdict(
         "leaves",
-        halfRetiredText(undeclared, world, change, `cannot be reached (${why}), as acknowledged`),
+        describeHalfRetired(undeclared, world, change, `cannot be reached (${reason}), as acknowledged`),
       );
     return refused(
       "undeclared-unreachable",
-      `${undeclaredInWords(undeclared)} is not declared, is named in ${allPlacesInWords(undeclared)}, and cannot be reached (${why}), so whether it works cannot be told: ${howToDeclare(undeclared)}; ` +
+      `${describeHost(undeclared)} is not declared, is named in ${describePlaces(undeclared)}, and cannot be reached (${reason}), so whether it works cannot be told: ${declareAdvice(undeclared)}; ` +
         `or, if it is dead or was being retired, acknowledge \`${risk}\`: then \`pulumi up\` takes out what is left of it`,
       [risk],
     );
   }
   if (isWorldComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
-    return verdict("leaves", halfRetiredText(undeclared, world, change, "is half retired"));
-  if (!alive)
+    return verdict("leaves", describeHalfRetired(undeclared, world, change, "is half retired"));
+  if (!isActive)
     return verdict(
       "told",
-      `${onlyTextNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
+      `${staleReferenceNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
     );
   const signs = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Declaring it would not help, because it would then be refused for having no etcd member.
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
       ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
-      : howToDeclare(undeclared);
+      : declareAdvice(undeclared);
   return refused(
     "master-undeclared",
-    `${undeclaredInWords(undeclared)} is not declared and is a master: in ${allPlacesInWords(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
+    `${describeHost(undeclared)} is not declared and is a master: in ${describePlaces(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
       `${advice}. A master is never retired only because nobody declared it`,
   );
 }
@@ -169,77 +172,78 @@ function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventor
 const isWorldComplete = (world: World, change: Change): boolean =>
   !isTraceUnknown(world, change) && isReachable(world.inventory);
 
-const undeclaredInWords = ({ name, addresses }: UndeclaredHost): string => {
+const describeHost = ({ name, addresses }: UndeclaredHost): string => {
   const shown = escapeControls(name);
   return name === "" ? addresses.join(" or ") : addresses.length === 0 ? shown : `${shown} (${addresses.join(", ")})`;
 };
-const allPlacesInWords = ({ sightings: all }: UndeclaredHost): string => sightingsInWords(all);
-const placeInWords = ({ sightings: all }: UndeclaredHost, place: SightingPlace): string =>
-  sightingsInWords(all.filter((sighting) => sighting.place === place));
+const describePlaces = ({ sightings: all }: UndeclaredHost): string => describeSightings(all);
+const describePlace = ({ sightings: all }: UndeclaredHost, place: SightingPlace): string =>
+  describeSightings(all.filter((sighting) => sighting.place === place));
 
-const howToDeclare = (undeclared: UndeclaredHost): string =>
+const declareAdvice = (undeclared: UndeclaredHost): string =>
   `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
 
-const onlyTextNote = (undeclared: UndeclaredHost): string =>
-  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isNamedMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
+const staleReferenceNote = (undeclared: UndeclaredHost): string =>
+  `${describeHost(undeclared)} is not declared and is named in ${describePlaces(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isListedAsMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
 
 /** A pool may point to a host that is declared in another role. */
 const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>
-  !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && declaredOtherwise(undeclared, change) !== undefined;
+  !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && findOtherRole(undeclared, change) !== undefined;
 
 /** Finds a declared load balancer, node or bastion that has the host's name or address. */
-function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
+function findOtherRole({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
   const others = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
-  const words = new Set([name, ...addresses].map(canonicalAddress));
+  const aliases = new Set([name, ...addresses].map(canonicalAddress));
   const bastion = settings.ssh.bastion?.host;
-  if (bastion !== undefined && words.has(canonicalAddress(bastion))) return bastion;
+  if (bastion !== undefined && aliases.has(canonicalAddress(bastion))) return bastion;
   return others.find(
-    ([other, entry]) => words.has(other) || ("address" in entry && words.has(canonicalAddress(String(entry.address)))),
+    ([other, entry]) =>
+      aliases.has(other) || ("address" in entry && aliases.has(canonicalAddress(String(entry.address)))),
   )?.[0];
 }
 
 /** Checks whether the host is still an active master, but is declared only as a haproxy load balancer. */
 function runsDeclaredBalancer(undeclared: UndeclaredHost, { settings }: Change): boolean {
   const entry = settings.loadBalancers[undeclared.name];
-  if (entry?.kind !== "haproxy" || undeclared.name in settings.nodes || !isAtWork(undeclared)) return false;
+  if (entry?.kind !== "haproxy" || undeclared.name in settings.nodes || !isActiveInCluster(undeclared)) return false;
   return canonicalAddress(entry.address) === canonicalAddress(firstAddressOf(undeclared));
 }
 
-function whyUnclear(undeclared: UndeclaredHost, change: Change): string | undefined {
-  const other = declaredOtherwise(undeclared, change);
+function findAmbiguity(undeclared: UndeclaredHost, change: Change): string | undefined {
+  const other = findOtherRole(undeclared, change);
   if (other !== undefined && !runsDeclaredBalancer(undeclared, change))
     return `${other} is declared, as no master, with its name or address`;
-  const reasons = contradictions(undeclared).map((reason) => escapeControls(reason));
+  const reasons = findContradictions(undeclared).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("; ");
   if (undeclared.name === "") return "nothing names it";
   if (!isHostName(undeclared.name) || !isAddress(firstAddressOf(undeclared)))
     return "that is no host name as of RFC 1123, or no address";
-  return isNoMachineAddress(firstAddressOf(undeclared))
+  return isReservedAddress(firstAddressOf(undeclared))
     ? `${firstAddressOf(undeclared)} is no address of another machine`
     : undefined;
 }
 
 /** Loopback, unspecified, link-local and multicast addresses do not identify a machine. */
-const isNoMachineAddress = (address: string): boolean =>
+const isReservedAddress = (address: string): boolean =>
   /^(?:0|127|169\.254|22[4-9]|23\d|2[45]\d)\.|^0:0:0:0:0:(?:0|ffff):|^::ffff:|^fe[89ab][0-9a-f]:|^ff[0-9a-f]{2}:|^localhost(?:\.|$)/.test(
     canonicalAddress(address),
   );
 
 /** Lists the ways in which the host is out of service that could also be caused by maintenance. */
-function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
+function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, isApiOff: boolean): string[] {
   const pools = poolsWithout(undeclared, world, change);
   return [
     ...(isSeenIn(undeclared, "member") ? [] : ["etcd does not have it"]),
     ...(nodeOf(undeclared, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
     ...(pools.length === 0 ? [] : [`the pool of ${pools.join(", ")} does not have it`]),
-    ...(off ? ["its API's manifest is in disabled/"] : []),
+    ...(isApiOff ? ["its API's manifest is in disabled/"] : []),
   ];
 }
 
-function halfRetiredText(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
-  const proofs = copiesOfTakenOut(undeclared, world, change);
+function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
+  const evidence = findRemovalEvidence(undeclared, world, change);
   const pools = poolsWithout(undeclared, world, change).map((name) =>
-    proofs[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${proofs[name]} still has its line)`,
+    evidence[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${evidence[name]} still has its line)`,
   );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   const gone = [
@@ -251,7 +255,7 @@ function halfRetiredText(undeclared: UndeclaredHost, world: World, change: Chang
     ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
   ];
   return (
-    `${undeclaredInWords(undeclared)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${allPlacesInWords(undeclared)}. ` +
+    `${describeHost(undeclared)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${describePlaces(undeclared)}. ` +
     "It leaves by this change, which does what is left"
   );
 }

@@ -1,7 +1,7 @@
 /** Reads host variables through `ansible-inventory`, which has access to the vault password and `ansible.cfg`. */
 import { z } from "zod";
 import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
-import { sealedValue, usedVariables } from "../../../formats/inventory/variables.ts";
+import { opaqueValue, usedVariables } from "../../../formats/inventory/variables.ts";
 import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../../host/framed-output.ts";
@@ -33,17 +33,17 @@ const listSchema = z.object({
 });
 
 /** Returns the variables of each host. The result is empty if Ansible is not installed or failed. */
-export function readAnsibleVariables(stdout: string): Map<string, Variables> {
+export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
   const part = parseFramedOutput(stdout).get("list");
   return new Map(
-    Object.entries(part?.state === 0 ? listedHostVars(partUtf8(part)) : {}).map(([host, variables]) => [
+    Object.entries(part?.state === 0 ? parseHostVars(partUtf8(part)) : {}).map(([host, variables]) => [
       host,
-      usedVariables(Object.entries(variables).map(([name, value]) => [name, listedValue(value)])),
+      usedVariables(Object.entries(variables).map(([name, value]) => [name, toVariableValue(value)])),
     ]),
   );
 }
 
-function listedHostVars(text: string): Record<string, Record<string, unknown>> {
+function parseHostVars(text: string): Record<string, Record<string, unknown>> {
   try {
     const { _meta: meta } = listSchema.parse(JSON.parse(text));
     return meta.hostvars;
@@ -53,7 +53,7 @@ function listedHostVars(text: string): Record<string, Record<string, unknown>> {
 }
 
 /** In Ansible's output, an individually encrypted value stays encrypted, and `!unsafe` text is wrapped in an object. */
-function listedValue(value: unknown): VariableValue {
+function toVariableValue(value: unknown): VariableValue {
   if (typeof value !== "object" || value === null) return { form: "yaml", text: JSON.stringify(value) };
-  return "__ansible_unsafe" in value ? listedValue(Object.values(value)[0]) : sealedValue;
+  return "__ansible_unsafe" in value ? toVariableValue(Object.values(value)[0]) : opaqueValue;
 }

@@ -1,6 +1,6 @@
 /** Finds and reads the files in `host_vars` and `group_vars` next to an inventory, following Ansible's rules. */
 import { groupBy } from "../../../formats/collections.ts";
-import { type Inventories, byAnsibleOrder } from "../../../formats/inventory/files.ts";
+import { type Inventories, compareAnsibleOrder } from "../../../formats/inventory/files.ts";
 import {
   LineRefusal,
   type Variables,
@@ -15,7 +15,7 @@ import { sha256Hex } from "../../../formats/text/sha256.ts";
 import { type OutputPart, maxFileBytes, partUtf8 } from "../../host/framed-output.ts";
 
 /** The maximum number of files and folders to read. Their total size is limited to `maxFileBytes`. */
-const mostEntries = 5000;
+const maxEntries = 5000;
 
 /** The part of `inventoryProbe` that reads the variable files in `$beside`. It skips the files that Ansible skips. */
 export const variableFilesProbe = `
@@ -27,7 +27,7 @@ bytes=0 entries=0
   -o -path '*/*/*' -name '*.*' ! \\( -type f \\( -name '*.yml' -o -name '*.yaml' -o -name '*.json' \\) \\) \\) -prune \\
   -o \\( -type f -o -type d \\) -printf '%y %s %p\\n' 2>/dev/null || :; } | while read -r kind size path; do
   entries=$((entries + 1))
-  if [ $entries -gt ${mostEntries} ]; then value vars-cut; break; fi
+  if [ $entries -gt ${maxEntries} ]; then value vars-cut; break; fi
   value vars-path "$path"
   if [ "$kind" = d ]; then [ -r "$path" ] && [ -x "$path" ] || frame vars-file unreadable
   elif [ $((bytes + size)) -gt ${maxFileBytes} ]; then frame vars-file large
@@ -45,27 +45,27 @@ interface VariableEntry {
  * @param hashes the hashes of the inventory's own files
  * @param previous the result of an earlier probe; it is returned, including Ansible's output, if no file has changed
  */
-export function variablesBeside(
+export function parseVarsFiles(
   parts: readonly (readonly [string, OutputPart])[],
   hashes: readonly string[],
-  like?: VarsFiles,
+  previous?: VarsFiles,
 ): VarsFiles {
-  const entries = parts.flatMap(([name, part], at): VariableEntry[] => {
-    const [next, content] = parts[at + 1] ?? [];
+  const entries = parts.flatMap(([name, part], index): VariableEntry[] => {
+    const [next, content] = parts[index + 1] ?? [];
     return name === "vars-path" ? [{ path: partUtf8(part), part: next === "vars-file" ? content : undefined }] : [];
   });
   if (entries.every(({ part }) => part === undefined)) return noVarsFiles;
   const folder = partUtf8(parts.find(([name]) => name === "beside")?.[1]);
   const contents = entries.map(({ path, part }) => [path, part?.state, partUtf8(part)]);
   const digest = sha256Hex(JSON.stringify([folder, hashes, contents]));
-  if (like?.digest === digest) return like;
+  if (previous?.digest === digest) return previous;
   if (parts.some(([name]) => name === "vars-cut"))
     return {
       ...noVarsFiles,
       digest,
-      unread: [`${folder}/host_vars and group_vars (more than ${mostEntries} files)`],
+      unread: [`${folder}/host_vars and group_vars (more than ${maxEntries} files)`],
     };
-  const files = entries.toSorted(byAnsibleOrder).map((entry) => ({ ...entry, ...readEntryVariables(entry) }));
+  const files = entries.toSorted(compareAnsibleOrder).map((entry) => ({ ...entry, ...readEntryVariables(entry) }));
   return {
     digest,
     groups: variablesByOwner(files, "group_vars"),
@@ -100,8 +100,9 @@ function variablesByOwner(files: readonly (VariableEntry & EntryVariables)[], fo
   const owners = new Map<string, Variables>();
   for (const name of byName.keys()) {
     const owner = name.replace(/\.(?:ya?ml|json)$/, "");
-    const counting = ["", ".yml", ".yaml", ".json"].map((ending) => byName.get(owner + ending)).find(Boolean) ?? [];
-    owners.set(owner, new Map(counting.flatMap(({ variables = [] }) => [...variables])));
+    const effective =
+      ["", ".yml", ".yaml", ".json"].map((extension) => byName.get(owner + extension)).find(Boolean) ?? [];
+    owners.set(owner, new Map(effective.flatMap(({ variables = [] }) => [...variables])));
   }
   return owners;
 }

@@ -17,7 +17,7 @@ import { hasMember } from "../members.ts";
 import type { Change, World } from "../world.ts";
 import { findPoolFaults } from "./pools.ts";
 
-interface Subject {
+interface CheckedMaster {
   readonly master: string;
   readonly facts: MasterFacts;
   readonly world: World;
@@ -50,7 +50,7 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
 const howToEnable = (manifest: string): string =>
   `move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
 
-const apiFault = ({ master, facts }: Subject): PartFault =>
+const apiFault = ({ master, facts }: CheckedMaster): PartFault =>
   isManifestDisabled(facts, apiPod.manifest)
     ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${howToEnable(apiPod.manifest)}` }
     : {
@@ -58,7 +58,7 @@ const apiFault = ({ master, facts }: Subject): PartFault =>
         fix: seeLogs("api"),
       };
 
-function controllersFault({ master, facts }: Subject): PartFault {
+function controllersFault({ master, facts }: CheckedMaster): PartFault {
   const { manifest } = controllersPod;
   if (isManifestDisabled(facts, manifest))
     return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${howToEnable(manifest)}` };
@@ -68,7 +68,7 @@ function controllersFault({ master, facts }: Subject): PartFault {
   return { problem: `the controllers of ${master} are not running`, fix };
 }
 
-function memberFaults({ master, facts, world, change }: Subject): PartFault[] {
+function memberFaults({ master, facts, world, change }: CheckedMaster): PartFault[] {
   if (!Object.hasOwn(hostsOfStayingMembers(change), master)) return [];
   if (hasMember(master, world, change) === false)
     return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/etcd.md)" }];
@@ -78,18 +78,20 @@ function memberFaults({ master, facts, world, change }: Subject): PartFault[] {
 }
 
 /** Returns undefined if this query failed, because its facts would look like an empty list. */
-function answered({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
-  return isReachable(cluster) && !cluster.unknown.some((why) => why.startsWith(`${query}:`)) ? cluster : undefined;
+function factsIfQueried({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
+  return isReachable(cluster) && !cluster.unknown.some((reason) => reason.startsWith(`${query}:`))
+    ? cluster
+    : undefined;
 }
 
-const unchecked = (what: string, command: string): PartFault => ({
+const uncheckedFault = (what: string, command: string): PartFault => ({
   problem: `${what} could not be checked`,
   fix: `make \`${command}\` work on the masters`,
 });
 
-function nodeFaults({ master, facts, world, change }: Subject): PartFault[] {
-  const cluster = answered(world, "nodes");
-  if (cluster === undefined) return [unchecked(`the Node of ${master}`, "oc get nodes")];
+function nodeFaults({ master, facts, world, change }: CheckedMaster): PartFault[] {
+  const cluster = factsIfQueried(world, "nodes");
+  if (cluster === undefined) return [uncheckedFault(`the Node of ${master}`, "oc get nodes")];
   const node = cluster.nodes.find(({ name }) => name === master);
   if (node?.ready === true) return [];
   const { unit = "atomic-openshift-node", active = false } = facts.nodeService ?? {};
@@ -99,10 +101,12 @@ function nodeFaults({ master, facts, world, change }: Subject): PartFault[] {
   return [{ problem: `the Node of ${master} is NotReady`, fix }];
 }
 
-function endpointFaults({ master, facts, world, change }: Subject): PartFault[] {
-  const cluster = answered(world, "endpoints");
+function endpointFaults({ master, facts, world, change }: CheckedMaster): PartFault[] {
+  const cluster = factsIfQueried(world, "endpoints");
   if (cluster === undefined)
-    return answered(world, "nodes") ? [unchecked(`the endpoint of ${master}`, "oc get endpoints -n default")] : [];
+    return factsIfQueried(world, "nodes")
+      ? [uncheckedFault(`the endpoint of ${master}`, "oc get endpoints -n default")]
+      : [];
   const addresses = [
     ...identityOf(master, change).addresses,
     ...(facts.identity.addresses ?? []),
@@ -113,10 +117,10 @@ function endpointFaults({ master, facts, world, change }: Subject): PartFault[] 
   return [{ problem: `${master} is not in the Endpoints of the kubernetes service`, fix }];
 }
 
-function sdnFaults({ master, world: { sdn }, change }: Subject): PartFault[] {
+function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): PartFault[] {
   if (sdn === undefined) return [];
   const oc = `oc -n ${sdnNamespace}`;
-  if ("unknown" in sdn) return [unchecked(`the sdn pod of ${master}`, `${oc} get pods`)];
+  if ("unknown" in sdn) return [uncheckedFault(`the sdn pod of ${master}`, `${oc} get pods`)];
   const pods = sdn.pods.filter(({ node }) => node === nodeNameOf(master, change));
   const [pod] = pods;
   if (pod === undefined) return [{ problem: `${master} has no sdn pod`, fix: `see \`${oc} describe daemonset sdn\`` }];

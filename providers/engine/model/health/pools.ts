@@ -1,9 +1,15 @@
 /** Checks whether a master's API is UP in every pool of every haproxy. */
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
-import { backendOf, isMaintained, isRowOf, isServerUp, runtimeCommand } from "../../../cluster/haproxy/server-state.ts";
+import {
+  backendOf,
+  isInMaintenance,
+  isRowOf,
+  isServerUp,
+  runtimeCommand,
+} from "../../../cluster/haproxy/server-state.ts";
 import { groupBy } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
-import { type FileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
+import { type ServerFileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
 import type { PartFault } from "../check-result.ts";
@@ -32,7 +38,7 @@ export function findPoolFaults(master: string, world: World, change: Change): Pa
 
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
   if (!facts.active) return [{ state: "gets no traffic", fix: "start haproxy there" }];
-  const linesOf = (name: string): FileEntry[] | undefined =>
+  const linesOf = (name: string): ServerFileEntry[] | undefined =>
     undefinedIfRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
   const lines = linesOf(master);
   if (lines === undefined) return [];
@@ -42,7 +48,7 @@ function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change):
   return servesOthers ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
 }
 
-function faultOfLine(line: FileEntry, facts: BalancerFacts): PoolFault | undefined {
+function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | undefined {
   const { stats } = facts;
   const pool = backendOf(line.section);
   if (stats === undefined ? !line.disabled : isServerUp(stats, line)) return undefined;
@@ -54,7 +60,7 @@ function faultOfLine(line: FileEntry, facts: BalancerFacts): PoolFault | undefin
   }
   const row = stats?.find((candidate) => isRowOf(candidate, line));
   if (row === undefined) return { state: `is not loaded in ${pool}`, fix: "reload haproxy" };
-  const fix = isMaintained([row], line)
+  const fix = isInMaintenance([row], line)
     ? `send \`${runtimeCommand(facts, line, "ready")}\` to the stats socket`
     : "check that the load balancer can reach its API";
   return { state: `is ${row.status.startsWith("UP") ? "not steadily UP" : row.status} in ${pool}`, fix };

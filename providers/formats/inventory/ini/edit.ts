@@ -1,6 +1,6 @@
 import { type TextLine, eolOf, joinLines } from "../../text/lines.ts";
 import type { MoveToFront } from "../model/first.ts";
-import { type GroupPlace, type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
+import { type GroupLocation, type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
 
@@ -15,8 +15,8 @@ export function dropFromIni(
   lines: readonly IniLine[],
   names: ReadonlySet<string>,
   groups?: ReadonlySet<string>,
-): { text: string; dropped: GroupPlace[] } {
-  const edits = iniEditsOf(
+): { text: string; dropped: GroupLocation[] } {
+  const edits = planIniEdits(
     groups === undefined ? lines : lines.filter(({ section }) => groups.has(section.group)),
     names,
   );
@@ -34,7 +34,7 @@ export function dropFromIni(
 }
 
 /** Returns an edit for each line that lists one of the names, in file order. */
-export const iniEditsOf = (lines: readonly IniLine[], names: ReadonlySet<string>): IniEdit[] =>
+export const planIniEdits = (lines: readonly IniLine[], names: ReadonlySet<string>): IniEdit[] =>
   lines
     .filter((line) => line.host?.names.some((name) => names.has(name)))
     .map((line) => ({ line, rest: iniLineWithout(line, names) }));
@@ -103,8 +103,8 @@ export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToF
   const eol = eolOf(lines);
   const moved: TextLine[] = [...comments, { body, eol: from.eol }];
   const arranged = lines.flatMap((line): TextLine[] => {
-    const stays = line === from ? rest.map((each) => ({ body: each, eol: from.eol })) : [line];
-    return [...(line === target ? moved : []), ...(comments.includes(line) ? [] : stays)];
+    const remaining = line === from ? rest.map((each) => ({ body: each, eol: from.eol })) : [line];
+    return [...(line === target ? moved : []), ...(comments.includes(line) ? [] : remaining)];
   });
   const last = lines.at(-1)?.eol ?? "";
   return joinLines(

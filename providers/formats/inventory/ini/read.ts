@@ -1,5 +1,5 @@
 import { splitLines } from "../../text/lines.ts";
-import { type HostPattern, readHostPattern } from "../model/host-pattern.ts";
+import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import { type VariableValue, type Variables, refuseLine } from "../model/inventory.ts";
 import { type InventoryWord, splitHostLine } from "./tokens.ts";
 
@@ -42,7 +42,7 @@ const GROUP = /^([^:\]\s]+)\s*(?:#.*)?$/;
 const KINDS: Record<string, IniSection["kind"]> = { hosts: "hosts", children: "children", vars: "vars" };
 
 /** Characters that Python's `splitlines` and `strip`, and therefore Ansible, treat differently from JavaScript. */
-const STRAY = /[\x0b-\x0d\x1c-\x1f\x85\u2028\u2029\ufeff]/;
+const CONTROL_CHARACTER = /[\x0b-\x0d\x1c-\x1f\x85\u2028\u2029\ufeff]/;
 
 /** Parses the text like Ansible's `ini` inventory plugin. @throws Refusal for an invalid or encrypted line */
 export function readIni(text: string): IniLine[] {
@@ -60,13 +60,13 @@ export function readIni(text: string): IniLine[] {
         "begins with a byte order mark, which Ansible takes for a part of its first word",
         "save it as UTF-8 without one",
       );
-    if (STRAY.test(body)) refuseStray(body, number);
+    if (CONTROL_CHARACTER.test(body)) refuseControlCharacter(body, number);
     if (content.startsWith("$ANSIBLE_VAULT"))
       refuseLine("inventory-encrypted", number, "is encrypted by ansible-vault", "decrypt the file first");
     if (content === "" || content.startsWith("#") || content.startsWith(";")) return { number, body, eol, section };
     const header = content.startsWith("[") ? HEADER.exec(content) : null;
     if (header) {
-      section = sectionOf(header, number, counts);
+      section = parseSectionHeader(header, number, counts);
       return { number, body, eol, section };
     }
     if (content.startsWith("[") && content.endsWith("]")) refuseLine("inventory-line", number, "is no section header");
@@ -74,8 +74,8 @@ export function readIni(text: string): IniLine[] {
   });
 }
 
-function refuseStray(body: string, line: number): never {
-  const code = STRAY.exec(body)?.[0].charCodeAt(0) ?? 0;
+function refuseControlCharacter(body: string, line: number): never {
+  const code = CONTROL_CHARACTER.exec(body)?.[0].charCodeAt(0) ?? 0;
   const character = `U+${code.toString(16).toUpperCase().padStart(4, "0")}`;
   return refuseLine(
     "inventory-line",
@@ -85,7 +85,7 @@ function refuseStray(body: string, line: number): never {
   );
 }
 
-function sectionOf(
+function parseSectionHeader(
   [, group = "", tag = "hosts"]: RegExpExecArray,
   line: number,
   counts: Map<string, number>,
@@ -122,7 +122,7 @@ function readIniHost(body: string, line: number): IniHost {
     const words = splitHostLine(body.trim());
     const first = words[0];
     if (!first || first.value === "") throw new SyntaxError("no host name");
-    const parsed = readHostPattern(first.value);
+    const parsed = parseHostPattern(first.value);
     if (first.value.trim() === "---" || (first.value.trim().endsWith(":") && parsed.port === undefined))
       throw new SyntaxError(
         `${first.value} looks like YAML, which Ansible expects in files that end in .yml, .yaml or .json`,

@@ -1,8 +1,8 @@
 import { alignLines } from "../../text/align-lines.ts";
 import { type Insertion, eolOf, joinLines, type TextLine, withInsertions } from "../../text/lines.ts";
 import { Refusal } from "../../text/refusal.ts";
-import type { GroupPlace } from "../model/inventory.ts";
-import { iniEditsOf, type IniEdit, iniLineWithPattern } from "./edit.ts";
+import type { GroupLocation } from "../model/inventory.ts";
+import { planIniEdits, type IniEdit, iniLineWithPattern } from "./edit.ts";
 import { type IniLine, readIni } from "./read.ts";
 
 interface GroupInsertion extends Insertion {
@@ -21,16 +21,16 @@ export function restoreToIni(
   previous: string,
   names: ReadonlySet<string>,
   isWanted: (group: string) => boolean = () => true,
-): { text: string; restored: GroupPlace[] } {
-  const now = readIni(text);
+): { text: string; restored: GroupLocation[] } {
+  const current = readIni(text);
   const before = readIni(previous);
-  const there = new Set(iniEditsOf(now, names).map(({ line }) => line.section.group));
-  const edits = iniEditsOf(before, names).filter(
-    ({ line }) => !there.has(line.section.group) && isWanted(line.section.group),
+  const currentGroups = new Set(planIniEdits(current, names).map(({ line }) => line.section.group));
+  const edits = planIniEdits(before, names).filter(
+    ({ line }) => !currentGroups.has(line.section.group) && isWanted(line.section.group),
   );
-  const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, before), now));
+  const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, before), current));
   const ordered = insertions.toSorted((a, b) => a.at - b.at);
-  return { text: joinLines(withInsertions(now, ordered)), restored: placesAfterInsertions(ordered) };
+  return { text: joinLines(withInsertions(current, ordered)), restored: placesAfterInsertions(ordered) };
 }
 
 /** Adds a line without variables after the group's last host. A group without hosts is not changed. */
@@ -43,7 +43,7 @@ export function appendToIniGroup(text: string, group: string, name: string): str
   );
 }
 
-function placesAfterInsertions(ordered: readonly GroupInsertion[]): GroupPlace[] {
+function placesAfterInsertions(ordered: readonly GroupInsertion[]): GroupLocation[] {
   let shift = 0;
   return ordered.map(({ group, at, replaced, lines }) => {
     const line = at + shift + 1;
@@ -56,41 +56,41 @@ function formerLines({ line }: IniEdit, edits: readonly IniEdit[], before: reado
   return before.filter(inSectionOf(line)).flatMap((each): FormerLine[] => {
     const edit = edits.find((other) => other.line === each);
     if (!edit) return [{ key: keyOf(each) }];
-    const [above, below] = aroundGap(edit);
+    const [above, below] = splitAroundHost(edit);
     return [...above, { key: undefined, edit }, ...below];
   });
 }
 
 /** Returns the remaining parts of a split range: those before the host, and those after it. */
-function aroundGap({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] {
+function splitAroundHost({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] {
   const order = line.host?.names ?? [];
   const lines = rest.flatMap((body) => readIni(body));
-  const gone = order.findIndex((name) => !lines.some((each) => each.host?.names.includes(name)));
-  const isAbove = (each: IniLine): boolean => order.indexOf(each.host?.names[0] ?? "") < gone;
+  const hostIndex = order.findIndex((name) => !lines.some((each) => each.host?.names.includes(name)));
+  const isAbove = (each: IniLine): boolean => order.indexOf(each.host?.names[0] ?? "") < hostIndex;
   const keyed = (each: IniLine): FormerLine => ({ key: keyOf(each) });
   return [lines.filter(isAbove).map(keyed), lines.filter((each) => !isAbove(each)).map(keyed)];
 }
 
-function insertionOf(edit: IniEdit, former: readonly FormerLine[], now: readonly IniLine[]): GroupInsertion {
+function insertionOf(edit: IniEdit, former: readonly FormerLine[], current: readonly IniLine[]): GroupInsertion {
   const { line, rest } = edit;
   const { group, line: headerLine } = line.section;
-  const present = now.filter(inSectionOf(line));
+  const present = current.filter(inSectionOf(line));
   const headers = headerLine > 0 ? 1 : 0;
-  if (present.length < headers) refuseGone(line);
+  if (present.length < headers) refuseMissingGroup(line);
   const start = (present[0]?.number ?? 1) - 1;
   const aligned = alignLines(
     former.map(({ key }, at) => key ?? `gap ${at}`),
     present.map(keyOf),
   );
   const gap = former.findIndex((each) => each.edit === edit);
-  const over = aroundGap(edit)[0].length;
-  const top = aligned[over > 0 ? gap - over : gap + 1];
+  const linesAbove = splitAroundHost(edit)[0].length;
+  const top = aligned[linesAbove > 0 ? gap - linesAbove : gap + 1];
   if (top !== undefined && rest.length > 0 && rest.every((body, at) => present[top + at]?.body === body)) {
     return { group, at: start + top, replaced: rest.length, lines: [line] };
   }
   const above = aligned.slice(headers, gap).findLast((each) => each !== undefined);
   const below = aligned.slice(gap + 1).find((each) => each !== undefined);
-  const at = above !== undefined ? above + 1 : (below ?? behindHosts(present, headers));
+  const at = above !== undefined ? above + 1 : (below ?? indexAfterHosts(present, headers));
   return { group, at: start + at, replaced: 0, lines: linesOfHost(edit) };
 }
 
@@ -113,11 +113,11 @@ function keyOf({ host, body }: IniLine): string {
   return host ? `host ${host.pattern}` : `line ${body}`;
 }
 
-function behindHosts(present: readonly IniLine[], headers: number): number {
+function indexAfterHosts(present: readonly IniLine[], headers: number): number {
   return Math.max(headers, present.findLastIndex((line) => line.host !== undefined) + 1);
 }
 
-function refuseGone({ section, number, body }: IniLine): never {
+function refuseMissingGroup({ section, number, body }: IniLine): never {
   throw new Refusal(
     "no-way-back",
     `[${section.group}] is no longer in the inventory, so "${body.trim().split(/\s/)[0] ?? ""}" (line ${number} of the ` +

@@ -49,7 +49,7 @@ function splitAnyLine(body: string): InventoryWord[] {
     if (quote === "" && (char === " " || char === "\t")) close();
     else {
       open ??= { value: "", start: at };
-      const plain = plainRun(body, at);
+      const plain = endOfPlainText(body, at);
       if (plain > at) {
         open.value += body.slice(at, plain);
         at = plain;
@@ -57,7 +57,7 @@ function splitAnyLine(body: string): InventoryWord[] {
       }
       if (char === quote) quote = "";
       else if (quote === "" && (char === '"' || char === "'")) quote = char;
-      else if (escapes(char, body.charAt(at + 1), quote)) open.value += body.charAt(++at);
+      else if (isEscape(char, body.charAt(at + 1), quote)) open.value += body.charAt(++at);
       else open.value += char;
     }
     at += 1;
@@ -70,12 +70,12 @@ function splitAnyLine(body: string): InventoryWord[] {
 const SPECIAL = /[ \t"'\\#]/g;
 
 /** Returns the index of the next character that has a special meaning, or the length of the line. */
-function plainRun(body: string, from: number): number {
+function endOfPlainText(body: string, from: number): number {
   SPECIAL.lastIndex = from;
   return SPECIAL.exec(body)?.index ?? body.length;
 }
 
-function escapes(char: string, next: string, quote: string): boolean {
+function isEscape(char: string, next: string, quote: string): boolean {
   if (char !== "\\" || quote === "'") return false;
   if (next === "") throw new SyntaxError("a backslash at its end");
   return quote === "" || next === "\\" || next === '"';

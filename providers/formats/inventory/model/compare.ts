@@ -18,7 +18,11 @@ export interface IntendedChange {
  * Verifies that the leaving hosts are gone and nothing else has changed: not the groups and variables of other hosts,
  * nor the variables, parents and host order of groups. @throws Refusal describing the first difference
  */
-export function proveEdit(before: ResolvedInventory, after: ResolvedInventory, intended: IntendedChange): void {
+export function verifyInventoryEdit(
+  before: ResolvedInventory,
+  after: ResolvedInventory,
+  intended: IntendedChange,
+): void {
   const difference = inventoryDifference(before, after, intended);
   if (difference !== undefined)
     throw new Refusal(
@@ -36,19 +40,19 @@ export function inventoryDifference(
   const compared = new Map<Variables, Variables>();
   for (const [name, host] of before.hosts) {
     if (intended.partly?.has(name) === true) continue;
-    const now = after.hosts.get(name);
+    const current = after.hosts.get(name);
     if (intended.leaving.has(name)) {
-      if (now) return `${name} would still be in ${now.groups.filter((group) => group !== "all").join(", ")}`;
+      if (current) return `${name} would still be in ${current.groups.filter((group) => group !== "all").join(", ")}`;
       continue;
     }
-    const change = now ? hostDifference(host, now, compared) : "would be gone";
+    const change = current ? hostDifference(host, current, compared) : "would be gone";
     if (change !== undefined) return `${name} ${change}`;
   }
   const added = [...after.hosts.keys()].find((name) => !before.hosts.has(name));
   if (added !== undefined) return `${added} would be added`;
   for (const [name, group] of before.groups) {
-    const now = after.groups.get(name);
-    const change = now ? groupDifference(group, now, intended) : "would be gone";
+    const current = after.groups.get(name);
+    const change = current ? groupDifference(group, current, intended) : "would be gone";
     if (change !== undefined) return `the group ${name} ${change}`;
   }
   return undefined;
@@ -66,7 +70,8 @@ function hostDifference(
   if (joined !== undefined) return `would join the group ${joined}`;
   const isKnown = compared.get(before.inherited) === after.inherited;
   const key =
-    differentKey(before.own, after.own) ?? (isKnown ? undefined : differentKey(before.inherited, after.inherited));
+    findDifferingKey(before.own, after.own) ??
+    (isKnown ? undefined : findDifferingKey(before.inherited, after.inherited));
   if (key === undefined) compared.set(before.inherited, after.inherited);
   return key === undefined ? undefined : `would have another value of ${key}`;
 }
@@ -76,7 +81,7 @@ function groupDifference(
   after: ResolvedGroup,
   { leaving, moved, partly }: IntendedChange,
 ): string | undefined {
-  const key = differentKey(before.variables, after.variables);
+  const key = findDifferingKey(before.variables, after.variables);
   if (key !== undefined) return `would have another value of ${key}`;
   if (before.priority !== after.priority) return "would have another priority";
   if (!isSameOrder(before.parents.toSorted(), after.parents.toSorted())) return "would have other parents";
@@ -89,7 +94,7 @@ const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((each, at) => each === b[at]);
 
 /** Finds a key whose value differs between the two sets of variables. */
-export function differentKey(before: Variables, after: Variables): string | undefined {
+export function findDifferingKey(before: Variables, after: Variables): string | undefined {
   if (before === after) return undefined;
   const gone = [...after.keys()].find((key) => !before.has(key));
   if (gone !== undefined) return gone;

@@ -18,16 +18,16 @@ export function namesOfHost(
   const aliases: { name: string; port: string; line: number; file: string | undefined }[] = [];
   const exact: string[] = [];
   const isHost = addressMatcher(host);
-  for (const { name, each } of hostsCalledLike(resolved, host)) {
+  for (const { name, each } of findMatchingHosts(resolved, host)) {
     if (isHost(name)) exact.push(name);
-    if (!addressTexts(each).some((address) => isHost(pythonString(address)))) continue;
+    if (!addressTexts(each).some((address) => isHost(unquotePython(address)))) continue;
     const declaration = declarationsOfName(inventory, name).findLast(
       ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
     );
     const isFromHostVars = declaration === undefined && !isHost(ansibleHostIn(each.inherited));
     aliases.push({
       name,
-      port: pythonString(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
+      port: unquotePython(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
       line: declaration?.line ?? 0,
       file: isFromHostVars ? `host_vars/${name}` : declaration?.file,
     });
@@ -57,21 +57,21 @@ interface ListedHost {
 }
 
 // These indexes are built once per inventory, no matter how many hosts are looked up.
-const hostsByWord = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
+const hostIndexes = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
 const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, readonly HostDeclaration[]>>();
 
 /** Returns the inventory's hosts whose name or `ansible_host` matches this host, in inventory order. */
-function hostsCalledLike(resolved: ResolvedInventory, host: HostIdentity): ListedHost[] {
+function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): ListedHost[] {
   const index =
-    hostsByWord.get(resolved) ??
+    hostIndexes.get(resolved) ??
     groupBy(
       [...resolved.hosts].flatMap(([name, each], at) => {
         const listed = { name, each, at };
-        return [name, ...addressTexts(each).map(pythonString)].map((word) => ({ word, listed }));
+        return [name, ...addressTexts(each).map(unquotePython)].map((word) => ({ word, listed }));
       }),
       ({ word }) => canonicalAddress(word),
     );
-  hostsByWord.set(resolved, index);
+  hostIndexes.set(resolved, index);
   const matches = [host.name, ...host.addresses].flatMap((word) => index.get(canonicalAddress(word)) ?? []);
   return [...new Set(matches.map(({ listed }) => listed))].sort((a, b) => a.at - b.at);
 }
@@ -89,7 +89,7 @@ export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: strin
 
 /** Returns "" if neither `ansible_host` nor `ansible_ssh_host` is set. */
 export const ansibleHostIn = (variables: Variables): string =>
-  pythonString((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
+  unquotePython((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
 
 /** Returns the names whose `ansible_host` is a template or encrypted, so that only Ansible can resolve it. */
 export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
@@ -100,10 +100,10 @@ export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
 const addressTexts = (host: ResolvedHost): string[] =>
   ["ansible_host", "ansible_ssh_host"].flatMap((key) => variableOf(host, key)?.text ?? []);
 
-const variableText = (host: ResolvedHost, key: string, formerly: string): string | undefined =>
-  (variableOf(host, key) ?? variableOf(host, formerly))?.text;
+const variableText = (host: ResolvedHost, key: string, legacyKey: string): string | undefined =>
+  (variableOf(host, key) ?? variableOf(host, legacyKey))?.text;
 
 /** Strips Python quotes. Ansible reads values as Python literals, so `"'10.0.0.1'"` has two layers of quotes. */
-export function pythonString(text: string): string {
+export function unquotePython(text: string): string {
   return /^\s*(["'])(.*)\1\s*(?:#.*)?$/.exec(text)?.[2] ?? text;
 }

@@ -16,7 +16,7 @@ export interface HostPattern {
  * Splits off the port of `host:22`, `m[1:3]:22` or `[fd00::1]:22`. As in Ansible, the port is not split off if the rest
  * is not a valid host name or address. @throws RangeError for an invalid range
  */
-export function readHostPattern(word: string): HostPattern {
+export function parseHostPattern(word: string): HostPattern {
   if (!/[:[\]]/.test(word)) return { pattern: word, port: undefined, at: 0, names: [word] };
   const { pattern, port, at } = withoutPort(word);
   const isRange = /[[\]]/.test(pattern);
@@ -49,8 +49,11 @@ const isIPv4 = (text: string): boolean =>
 function isIPv6(text: string): boolean {
   const halves = text.split("::");
   const parts = halves.flatMap((half) => (half === "" ? [] : half.split(":")));
-  const few = halves.length === 2 ? parts.length <= 7 : halves.length === 1 && parts.length === 8;
-  return few && parts.every((part, at) => /^[0-9a-f]{1,4}$/i.test(part) || (at === parts.length - 1 && isIPv4(part)));
+  const hasValidLength = halves.length === 2 ? parts.length <= 7 : halves.length === 1 && parts.length === 8;
+  return (
+    hasValidLength &&
+    parts.every((part, at) => /^[0-9a-f]{1,4}$/i.test(part) || (at === parts.length - 1 && isIPv4(part)))
+  );
 }
 
 /** Each label begins with a letter, digit or underscore and does not end with a hyphen or an underscore. */

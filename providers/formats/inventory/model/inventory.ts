@@ -3,16 +3,16 @@ import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 
 /** The position of a host in a group, e.g. `{ group: "masters", line: 12 }` (1-based). */
-export interface GroupPlace {
+export interface GroupLocation {
   readonly group: string;
   readonly line: number;
 }
 
-export type InventoryForm = "ini" | "yaml";
+export type InventoryFormat = "ini" | "yaml";
 
 /** A value as it is written. Within one format, equal texts mean equal values in every version of Ansible. */
 export interface VariableValue {
-  readonly form: InventoryForm;
+  readonly form: InventoryFormat;
   /** For INI, the text after `=` without a host line's quotes. For YAML, the value as one line in flow style. */
   readonly text: string;
   /** The mapping that this value overrides, or is merged with if Ansible's `hash_behaviour` is `merge`. */
@@ -80,7 +80,13 @@ export interface Inventory {
 }
 
 /** Like Ansible, picks YAML if the extension (`.yml`, `.yaml`, `.json` or none) and the content both fit. */
-export function inventoryForm({ path, text }: { readonly path: string; readonly text: string }): InventoryForm {
+export function detectInventoryFormat({
+  path,
+  text,
+}: {
+  readonly path: string;
+  readonly text: string;
+}): InventoryFormat {
   const isNamedYaml = /\.(?:ya?ml|json)$/.test(path);
   if (!isNamedYaml && /\.[^./]*$/.test(path)) return "ini";
   const first = firstContentLine(text);
@@ -114,6 +120,6 @@ export class LineRefusal extends Refusal {
 }
 
 /** Throws a LineRefusal with the line number and a fix. The line is not quoted, as it may contain a password. */
-export function refuseLine(code: RefusalCode, line: number, why: string, remedy = "mend it, then try again"): never {
-  throw new LineRefusal(code, line, `inventory line ${line} ${why}; ${remedy}`);
+export function refuseLine(code: RefusalCode, line: number, reason: string, remedy = "mend it, then try again"): never {
+  throw new LineRefusal(code, line, `inventory line ${line} ${reason}; ${remedy}`);
 }

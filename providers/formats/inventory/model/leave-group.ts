@@ -1,12 +1,12 @@
 /** Verifies partial removals, in which a host leaves only `[etcd]`, or stays only in the groups of some roles. */
 import { Refusal } from "../../text/refusal.ts";
-import { differentKey } from "./compare.ts";
+import { findDifferingKey } from "./compare.ts";
 import { groupWithDescendants } from "./first.ts";
 import { declarationsOfName } from "./host-names.ts";
 import type { Inventory, Variables } from "./inventory.ts";
 import type { ResolvedHost, ResolvedInventory } from "./resolve.ts";
 
-interface ReadInventory {
+interface ParsedInventory {
   readonly inventory: Pick<Inventory, "hosts">;
   readonly resolved: ResolvedInventory;
 }
@@ -15,35 +15,35 @@ interface ReadInventory {
 const otherRoles = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
 
 /** Returns `[etcd]` and those of its descendant groups that give a host no other role. */
-export function groupsOfEtcdAlone(resolved: ResolvedInventory): Set<string> {
+export function etcdOnlyGroups(resolved: ResolvedInventory): Set<string> {
   const shared = new Set(otherRoles.flatMap((group) => groupWithDescendants(resolved, group)));
   return new Set(groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !shared.has(group)));
 }
 
-/** Returns the groups that list this name, other than those of `groupsOfEtcdAlone`. */
-export const groupsBesideEtcd = ({ inventory, resolved }: ReadInventory, name: string): string[] => {
-  const own = groupsOfEtcdAlone(resolved);
+/** Returns the groups that list this name, other than those of `etcdOnlyGroups`. */
+export const nonEtcdGroups = ({ inventory, resolved }: ParsedInventory, name: string): string[] => {
+  const own = etcdOnlyGroups(resolved);
   return declarationsOfName(inventory, name).flatMap(({ group }) => (own.has(group) ? [] : [group]));
 };
 
 /** Verifies that the name left `[etcd]` but kept its other groups and its own variables. @throws Refusal if not */
-export function proveLeftEtcd(before: ReadInventory, after: ResolvedInventory, name: string): void {
-  const [was, now] = [before.resolved.hosts.get(name), after.hosts.get(name)];
-  const refuse = (why: string): never => {
-    throw new Refusal("group-shared", `${name} is to leave [etcd] alone, and ${why}`, { about: name });
+export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory, name: string): void {
+  const [oldHost, newHost] = [before.resolved.hosts.get(name), after.hosts.get(name)];
+  const refuse = (reason: string): never => {
+    throw new Refusal("group-shared", `${name} is to leave [etcd] alone, and ${reason}`, { about: name });
   };
-  const others = groupsBesideEtcd(before, name);
-  if (now?.groups.includes("etcd") === true) {
+  const others = nonEtcdGroups(before, name);
+  if (newHost?.groups.includes("etcd") === true) {
     const through = others.filter((group) => groupWithDescendants(after, "etcd").includes(group));
     refuse(`[etcd] has it through [${through.join("], [")}]: list the hosts of [etcd] one by one instead`);
   }
   const kept = [
     ...others.filter((group) => group !== "ungrouped"),
-    ...otherRoles.filter((group) => was?.groups.includes(group)),
+    ...otherRoles.filter((group) => oldHost?.groups.includes(group)),
   ];
-  const lost = kept.find((group) => now?.groups.includes(group) !== true);
+  const lost = kept.find((group) => newHost?.groups.includes(group) !== true);
   if (lost !== undefined) refuse(`would leave [${lost}] too, since both share its line: write them apart`);
-  const key = was && now && differentKey(was.own, now.own);
+  const key = oldHost && newHost && findDifferingKey(oldHost.own, newHost.own);
   if (key !== undefined)
     refuse(`only its line there sets ${key}: move that to one of its other lines, or to host_vars`);
 }
@@ -55,7 +55,7 @@ export type KeptGroup = "etcd" | "lb";
 export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
 
 /** Returns the groups in which a host's lines are kept: the given groups, their descendants and their ancestors. */
-export function groupsKeptWith(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
+export function groupsToKeep(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
   const above = new Set<string>(kept);
   for (const group of above) for (const parent of resolved.groups.get(group)?.parents ?? []) above.add(parent);
   const below = kept.flatMap((group) => groupWithDescendants(resolved, group));
@@ -82,18 +82,18 @@ export function verifyKeptGroups(
   name: string,
   kept: readonly KeptGroup[],
 ): void {
-  const [was, now] = [before.hosts.get(name), after.hosts.get(name)];
+  const [oldHost, newHost] = [before.hosts.get(name), after.hosts.get(name)];
   const where = formatGroups(kept);
-  const refusal = (why: string): Refusal =>
-    new Refusal("group-shared", `${name} is to stay in ${where} alone, and ${why}`, { about: name });
-  const lost = kept.filter((group) => now?.groups.includes(group) !== true);
-  if (was === undefined || now === undefined || lost.length > 0)
+  const refusal = (reason: string): Refusal =>
+    new Refusal("group-shared", `${name} is to stay in ${where} alone, and ${reason}`, { about: name });
+  const lost = kept.filter((group) => newHost?.groups.includes(group) !== true);
+  if (oldHost === undefined || newHost === undefined || lost.length > 0)
     throw refusal(`would leave ${formatGroups(lost)} too, since another group shares its line: write them apart`);
   const role = [...otherRoles, "etcd"].find(
-    (group) => now.groups.includes(group) && !kept.some((own) => own === group),
+    (group) => newHost.groups.includes(group) && !kept.some((own) => own === group),
   );
   if (role !== undefined)
     throw refusal(`its line there puts it into [${role}] too: list the hosts of ${where} and of [${role}] apart`);
-  const key = differentKey(neededVariables(was, kept), neededVariables(now, kept));
+  const key = findDifferingKey(neededVariables(oldHost, kept), neededVariables(newHost, kept));
   if (key !== undefined) throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${where}`);
 }

@@ -1,7 +1,7 @@
 /** Python's `string.ascii_letters`, which is the order in which Ansible expands a range of letters. */
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 /** No OpenShift 3.11 cluster has this many hosts, so a larger range must be a typo. */
-const TOO_MANY = 10_000;
+const MAX_HOSTS = 10_000;
 
 /** The first range of a pattern. `m[01:05:2].example.com` has head `m`, values `01 03 05` and tail `.example.com`. */
 interface Range {
@@ -16,35 +16,35 @@ export function expandPattern(pattern: string): string[] {
   const range = firstRange(pattern);
   if (!range) return [pattern];
   const tails = expandPattern(range.tail);
-  if (range.values.length * tails.length > TOO_MANY) throw new RangeError(`${pattern} stands for too many hosts`);
+  if (range.values.length * tails.length > MAX_HOSTS) throw new RangeError(`${pattern} stands for too many hosts`);
   return range.values.flatMap((value) => tails.map((tail) => range.head + value + tail));
 }
 
 /** Removes hosts from a pattern by splitting its ranges as little as possible: `m[1:4]` minus m2 is `m1`, `m[3:4]`. */
-export function patternsWithout(pattern: string, gone: (name: string) => boolean): string[] {
-  return cutPattern("", pattern, gone);
+export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean): string[] {
+  return splitPattern("", pattern, isRemoved);
 }
 
-function cutPattern(before: string, pattern: string, gone: (name: string) => boolean): string[] {
+function splitPattern(before: string, pattern: string, isRemoved: (name: string) => boolean): string[] {
   const range = firstRange(pattern);
-  if (!range) return gone(before + pattern) ? [] : [before + pattern];
+  if (!range) return isRemoved(before + pattern) ? [] : [before + pattern];
   const tails = expandPattern(range.tail);
-  const isCut = (value: string): boolean => tails.some((tail) => gone(before + range.head + value + tail));
-  return runsOf(range.values, isCut).flatMap((run) => {
+  const isAffected = (value: string): boolean => tails.some((tail) => isRemoved(before + range.head + value + tail));
+  return runsOf(range.values, isAffected).flatMap((run) => {
     const [first = ""] = run;
     const start = before + range.head;
-    return isCut(first)
-      ? cutPattern(start + first, range.tail, gone)
-      : [start + writeRange(run, range.step) + range.tail];
+    return isAffected(first)
+      ? splitPattern(start + first, range.tail, isRemoved)
+      : [start + formatRange(run, range.step) + range.tail];
   });
 }
 
 /** Groups consecutive values that are kept. Each value that is affected by the removal forms its own group. */
-function runsOf(values: readonly string[], isCut: (value: string) => boolean): string[][] {
+function runsOf(values: readonly string[], isAffected: (value: string) => boolean): string[][] {
   const runs: string[][] = [];
   let open = false;
   for (const value of values) {
-    const stays = !isCut(value);
+    const stays = !isAffected(value);
     if (stays && open) runs.at(-1)?.push(value);
     else runs.push([value]);
     open = stays;
@@ -52,7 +52,7 @@ function runsOf(values: readonly string[], isCut: (value: string) => boolean): s
   return runs;
 }
 
-function writeRange(run: readonly string[], step: number): string {
+function formatRange(run: readonly string[], step: number): string {
   const [first = ""] = run;
   if (run.length === 1) return first;
   return `[${first}:${run.at(-1) ?? first}${step === 1 ? "" : `:${step}`}]`;
@@ -72,12 +72,12 @@ function rangeValues(inside: string, pattern: string): { values: string[]; step:
   const [, begin = "", end = "", stepText = "1"] = match;
   const step = Number(stepText);
   const from = begin === "" ? "0" : begin;
-  const values = /\d/.test(from) ? numbers(from, end, step) : letters(from, end, step);
+  const values = /\d/.test(from) ? numberRange(from, end, step) : letterRange(from, end, step);
   if (!values) throw new RangeError(`${pattern} has a range that begins behind its end, or mixes widths`);
   return { values, step };
 }
 
-function numbers(from: string, end: string, step: number): string[] | undefined {
+function numberRange(from: string, end: string, step: number): string[] | undefined {
   const padded = from.length > 1 && from.startsWith("0");
   if (!/^\d+$/.test(end) || (padded && from.length !== end.length)) return undefined;
   return countUpTo(Number(from), Number(end), step)?.map((value) =>
@@ -85,11 +85,11 @@ function numbers(from: string, end: string, step: number): string[] | undefined 
   );
 }
 
-function letters(from: string, end: string, step: number): string[] | undefined {
+function letterRange(from: string, end: string, step: number): string[] | undefined {
   return countUpTo(LETTERS.indexOf(from), LETTERS.indexOf(end), step)?.map((at) => LETTERS.charAt(at));
 }
 
 function countUpTo(from: number, end: number, step: number): number[] | undefined {
-  if (end < from || step < 1 || (end - from) / step >= TOO_MANY) return undefined;
+  if (end < from || step < 1 || (end - from) / step >= MAX_HOSTS) return undefined;
   return Array.from({ length: Math.floor((end - from) / step) + 1 }, (_, at) => from + at * step);
 }

@@ -38,15 +38,17 @@ export interface ResolvedInventory {
   readonly groups: ReadonlyMap<string, ResolvedGroup>;
 }
 
-export const variableOf = ({ beside, own, inherited }: ResolvedHost, key: string): VariableValue | undefined =>
-  beside.get(key) ?? own.get(key) ?? inherited.get(key);
+export const variableOf = (
+  { beside: varsFiles, own, inherited }: ResolvedHost,
+  key: string,
+): VariableValue | undefined => varsFiles.get(key) ?? own.get(key) ?? inherited.get(key);
 
 /**
  * Resolves files that are given in Ansible's reading order.
  * @throws Refusal for an undeclared group, a cycle of groups, or a group priority that is not a number
  */
-export function resolveInventory(files: readonly Inventory[], beside: VarsFiles = noVarsFiles): ResolvedInventory {
-  const graph = graphOf(files);
+export function resolveInventory(files: readonly Inventory[], varsFiles: VarsFiles = noVarsFiles): ResolvedInventory {
+  const graph = buildGroupGraph(files);
   const ownVariables = ownVariablesOf(files, graph);
   const direct = directMembersOf(files, graph);
   const groups = new Map(
@@ -59,18 +61,18 @@ export function resolveInventory(files: readonly Inventory[], beside: VarsFiles 
   const hosts = new Map<string, ResolvedHost>();
   for (const [name, memberOf] of direct.ofHost) {
     const key = memberOf.length === 1 ? (memberOf[0] ?? "") : memberOf.toSorted().join("\n");
-    const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups, beside);
+    const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups, varsFiles);
     ofGroups.set(key, shared);
     hosts.set(name, {
       ...shared,
-      own: ownVariables.hosts.get(name) ?? NONE,
-      beside: beside.byAnsible?.get(name) ?? beside.hosts.get(name) ?? NONE,
+      own: ownVariables.hosts.get(name) ?? NO_VARIABLES,
+      beside: varsFiles.byAnsible?.get(name) ?? varsFiles.hosts.get(name) ?? NO_VARIABLES,
     });
   }
   return { hosts, groups };
 }
 
-const NONE: Variables = new Map();
+const NO_VARIABLES: Variables = new Map();
 
 /** The parents and children of every group, in Ansible's order. `depth` is the longest distance from `all`. */
 interface GroupGraph {
@@ -81,14 +83,14 @@ interface GroupGraph {
   readonly above: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-function graphOf(files: readonly Inventory[]): GroupGraph {
+function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
   const parents = new Map<string, string[]>([
     ["all", []],
     ["ungrouped", ["all"]],
   ]);
   const children = new Map<string, string[]>([["all", ["ungrouped"]]]);
   const add = (parent: string, child: string): void => {
-    const [above, below] = [listIn(parents, child), listIn(children, parent)];
+    const [above, below] = [getOrCreateList(parents, child), getOrCreateList(children, parent)];
     if (!above.includes(parent)) above.push(parent);
     if (!below.includes(child)) below.push(child);
   };
@@ -96,8 +98,8 @@ function graphOf(files: readonly Inventory[]): GroupGraph {
   for (const file of files) {
     for (const { group, line } of file.varsOf) refuseUndeclared(file, parents, group, line);
     for (const { child, line } of file.children) refuseUndeclared(file, parents, child, line);
-    const edges = inOrder(file, parents);
-    for (const group of file.known.keys()) listIn(parents, group);
+    const edges = sortChildEdges(file, parents);
+    for (const group of file.known.keys()) getOrCreateList(parents, group);
     for (const { group, child, line } of edges) {
       lines.set(child, line);
       add(group, child);
@@ -108,7 +110,7 @@ function graphOf(files: readonly Inventory[]): GroupGraph {
   return { parents, children, above, depth: depthsOf(parents) };
 }
 
-const listIn = <K>(map: Map<K, string[]>, key: K): string[] => {
+const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
   const list = map.get(key) ?? [];
   map.set(key, list);
   return list;
@@ -124,10 +126,10 @@ function refuseUndeclared({ declared }: Inventory, earlier: GroupGraph["parents"
 }
 
 /** If a child group is listed before it is declared, Ansible attaches it to its parent only at the declaration. */
-function inOrder({ children, known, declared }: Inventory, earlier: GroupGraph["parents"]): GroupChild[] {
-  const when = ({ child, at }: GroupChild): number =>
+function sortChildEdges({ children, known, declared }: Inventory, earlier: GroupGraph["parents"]): GroupChild[] {
+  const position = ({ child, at }: GroupChild): number =>
     earlier.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
-  return children.toSorted((a, b) => when(a) - when(b));
+  return children.toSorted((a, b) => position(a) - position(b));
 }
 
 function ancestorsOf(parents: GroupGraph["parents"], lines: ReadonlyMap<string, number>): Map<string, Set<string>> {
@@ -179,9 +181,9 @@ function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): O
     for (const { name, at, variables: set, port } of declarations) {
       const isGroup = earlier.has(name) || (known.get(name) ?? Infinity) < at;
       const group = isGroup ? groups.get(name) : undefined;
-      const before = hosts.get(name) ?? (port === undefined || port === "0" ? NONE : portOnly(port));
+      const before = hosts.get(name) ?? (port === undefined || port === "0" ? NO_VARIABLES : portOnly(port));
       hosts.set(name, group ? before : mergeVariables(before, set));
-      for (const [key, value] of group ? set : NONE) setVariable(group, key, value);
+      for (const [key, value] of group ? set : NO_VARIABLES) setVariable(group, key, value);
     }
     for (const { group, key, value } of variables) setVariable(groups.get(group), key, value);
     for (const group of known.keys()) earlier.add(group);
@@ -199,8 +201,11 @@ function mergeVariables(before: Variables, after: Variables): Variables {
 }
 
 function setVariable(variables: Map<string, VariableValue> | undefined, key: string, value: VariableValue): void {
-  const over = variables?.get(key);
-  variables?.set(key, over !== undefined && isMapping(over) && isMapping(value) ? { ...value, over } : value);
+  const overridden = variables?.get(key);
+  variables?.set(
+    key,
+    overridden !== undefined && isMapping(overridden) && isMapping(value) ? { ...value, over: overridden } : value,
+  );
 }
 
 const isMapping = ({ text }: VariableValue): boolean => /^\s*\{/.test(text);
@@ -216,16 +221,16 @@ interface DirectMembers {
 function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): DirectMembers {
   const ofHost = new Map<string, string[]>();
   for (const { name, group } of files.flatMap(({ hosts }) => hosts)) {
-    const groups = listIn(ofHost, name);
+    const groups = getOrCreateList(ofHost, name);
     if (!groups.includes(group)) groups.push(group);
   }
-  const real = new Set(
+  const ordinaryGroups = new Set(
     [...above].flatMap(([group, all]) =>
       [...all].some((ancestor) => ancestor !== "all" && ancestor !== "ungrouped") ? [group] : [],
     ),
   );
   for (const [name, groups] of ofHost) {
-    if (groups.some((group) => real.has(group))) {
+    if (groups.some((group) => ordinaryGroups.has(group))) {
       if (!groups.includes("ungrouped")) continue;
       ofHost.set(
         name,
@@ -242,11 +247,11 @@ function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): Di
     }
   }
   const ofGroup = new Map<string, string[]>();
-  const there = new Map<string, Set<string>>();
+  const seenByGroup = new Map<string, Set<string>>();
   const join = (group: string, name: string): void => {
-    const names = there.get(group) ?? new Set<string>();
-    there.set(group, names);
-    if (!names.has(name) && ofHost.get(name)?.includes(group) === true) listIn(ofGroup, group).push(name);
+    const names = seenByGroup.get(group) ?? new Set<string>();
+    seenByGroup.set(group, names);
+    if (!names.has(name) && ofHost.get(name)?.includes(group) === true) getOrCreateList(ofGroup, group).push(name);
     names.add(name);
   };
   for (const { name, group } of files.flatMap(({ hosts }) => hosts)) join(group, name);
@@ -260,7 +265,7 @@ function resolveGroup(
   name: string,
   { parents, children }: GroupGraph,
   direct: DirectMembers["ofGroup"],
-  variables: ReadonlyMap<string, VariableValue> = NONE,
+  variables: ReadonlyMap<string, VariableValue> = NO_VARIABLES,
 ): ResolvedGroup {
   const order = new Set([name]);
   for (const each of order) for (const child of children.get(each) ?? []) order.add(child);
@@ -289,7 +294,7 @@ function inheritFromGroups(
   direct: readonly string[],
   { above, depth }: GroupGraph,
   groups: ReadonlyMap<string, ResolvedGroup>,
-  beside: VarsFiles,
+  varsFiles: VarsFiles,
 ): Pick<ResolvedHost, "groups" | "inherited"> {
   const names = [...new Set(["all", ...direct.flatMap((group) => [...(above.get(group) ?? [])])])];
   const rank = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];
@@ -301,7 +306,7 @@ function inheritFromGroups(
     groups: names.toSorted(),
     inherited: new Map([
       ...ordered.flatMap((name) => [...(groups.get(name)?.variables ?? [])]),
-      ...ordered.flatMap((name) => [...(beside.groups.get(name) ?? [])]),
+      ...ordered.flatMap((name) => [...(varsFiles.groups.get(name) ?? [])]),
     ]),
   };
 }

@@ -11,9 +11,9 @@ export const anchorsOfPair = ({ written }: HostPair): AnchoredNode[] =>
 type AnchoredNode = Node & { anchor: string };
 
 /** Returns the edits that move the pair's anchors if remaining lines use them. @throws Refusal if that fails */
-export function handOnAnchors(file: YamlInventory, pair: HostPair, leaving: readonly HostPair[]): Splice[] {
+export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: readonly HostPair[]): Splice[] {
   const anchors = anchorsOfPair(pair);
-  const needs =
+  const usages =
     anchors.length === 0
       ? []
       : aliasesOf(
@@ -21,52 +21,52 @@ export function handOnAnchors(file: YamlInventory, pair: HostPair, leaving: read
           anchors.map(({ anchor }) => anchor),
           leaving,
         );
-  const node = anchors.find(({ anchor }) => needs.some(({ source }) => source === anchor));
-  const first = needs.find(({ source }) => source === node?.anchor);
+  const node = anchors.find(({ anchor }) => usages.some(({ source }) => source === anchor));
+  const first = usages.find(({ source }) => source === node?.anchor);
   if (!node || !first) return [];
   return moveAnchor(file, pair, node, first);
 }
 
 /** Returns the aliases of these anchors that are outside the leaving pairs, in file order. */
 function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly HostPair[]): Alias[] {
-  const going = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
+  const removedNodes = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
   const aliases: Alias[] = [];
   visit(document, {
     Alias: (_, alias) => {
-      if (names.includes(alias.source) && !going.has(alias)) aliases.push(alias);
+      if (names.includes(alias.source) && !removedNodes.has(alias)) aliases.push(alias);
     },
   });
   return aliases.sort((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
 }
 
 function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode, alias: Alias): Splice[] {
-  const cannot = (): never =>
+  const refuseMove = (): never =>
     refuseLine(
       "inventory-line-fixed",
       pair.line,
       `holds the host with the anchor &${node.anchor}, which other lines need`,
       "move the anchor to one of them first",
     );
-  const [start, end] = node.range ?? cannot();
-  const [from, to] = alias.range ?? cannot();
+  const [start, end] = node.range ?? refuseMove();
+  const [from, to] = alias.range ?? refuseMove();
   const at = text.lastIndexOf(`&${node.anchor}`, start);
-  if (at < pair.start || to <= pair.lastContent) cannot();
+  if (at < pair.start || to <= pair.lastContent) refuseMove();
   const inLine = text.slice(at, end);
   const isBlock = isCollection(node) && !node.flow;
   if (!isBlock && !inLine.trimEnd().includes("\n")) return [{ from, to, text: inLine.trimEnd() }];
   const line = text.slice(lineStart(text, from), from);
-  const behind = text.slice(to, lineEnd(text, to));
+  const restOfLine = text.slice(to, lineEnd(text, to));
   const indent = /^( *)[^\s-].*:[ \t]+$/.exec(line)?.[1];
-  if (node !== pair.written?.pair.value || indent === undefined || !/^[ \t]*(?:#.*)?\r?\n?$/.test(behind))
-    return cannot();
+  if (node !== pair.written?.pair.value || indent === undefined || !/^[ \t]*(?:#.*)?\r?\n?$/.test(restOfLine))
+    return refuseMove();
   const eol = eolOfText(text);
   const shift = indent.length - (pair.start - lineStart(text, pair.start));
   const body = text.slice(lineEnd(text, at), lineEnd(text, pair.lastContent));
-  const lines = body.split(/(?<=\n)/).map((each) => shiftIndent(each, shift) ?? cannot());
-  const put = `${behind.endsWith("\n") ? "" : eol}${lines.join("")}${body.endsWith("\n") ? "" : eol}`;
+  const lines = body.split(/(?<=\n)/).map((each) => shiftIndent(each, shift) ?? refuseMove());
+  const inserted = `${restOfLine.endsWith("\n") ? "" : eol}${lines.join("")}${body.endsWith("\n") ? "" : eol}`;
   return [
     { from, to, text: text.slice(at, lineEnd(text, at)).trimEnd() },
-    { from: lineEnd(text, to), to: lineEnd(text, to), text: put },
+    { from: lineEnd(text, to), to: lineEnd(text, to), text: inserted },
   ];
 }
 

@@ -1,8 +1,8 @@
 /** Removes a host's key-value pair from a YAML inventory, in block style or flow style. */
 import { isScalar } from "yaml";
-import { type GroupPlace, refuseLine } from "../model/inventory.ts";
+import { type GroupLocation, refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
-import { anchorsOfPair, handOnAnchors } from "./anchors.ts";
+import { anchorsOfPair, relocateAnchors } from "./anchors.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
@@ -11,15 +11,15 @@ export function dropFromYaml(
   file: YamlInventory,
   names: ReadonlySet<string>,
   groups?: ReadonlySet<string>,
-): { text: string; dropped: GroupPlace[] } {
+): { text: string; dropped: GroupLocation[] } {
   const leaving = file.pairs.filter(
     (pair) => groups?.has(pair.group) !== false && pair.names.some((name) => names.has(name)),
   );
   const dropped = leaving.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
   // An alias can put one pair into several groups. The pair is written only once, so it is removed only once.
-  const byPlace = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];
+  const uniquePairs = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];
   const whole = leaving.filter((pair) => pair.names.every((name) => names.has(name)));
-  const splices = byPlace.flatMap((pair) => cutPair(file, pair, names, whole));
+  const splices = uniquePairs.flatMap((pair) => removeFromPair(file, pair, names, whole));
   return { text: applySplices(file.text, splices), dropped };
 }
 
@@ -27,18 +27,18 @@ export function dropFromYaml(
  * Returns the edits that remove the names from a pair. The remaining parts of a range each get the pair's variables.
  * @throws Refusal if the edit would change anything that does not belong to the host
  */
-export function cutPair(
+export function removeFromPair(
   file: YamlInventory,
   pair: HostPair,
   names: ReadonlySet<string>,
   leaving: readonly HostPair[],
 ): Splice[] {
   const { text } = file;
-  if (pair.written === undefined) return [cutOnlyHost(pair, names)];
-  const place = placeOfPair(file, pair);
+  if (pair.written === undefined) return [removeFromScalar(pair, names)];
+  const place = rangeOfPair(file, pair);
   const isWhole = pair.names.every((name) => names.has(name));
   if (isWhole) {
-    return [...handOnAnchors(file, pair, leaving), ...removePair(text, place)];
+    return [...relocateAnchors(file, pair, leaving), ...removePair(text, place)];
   }
   const { patternAt } = pair;
   if (patternAt === undefined)
@@ -52,13 +52,13 @@ export function cutPair(
       `holds the host with the anchor &${anchor}, which cannot be there twice`,
       "move the anchor first",
     );
-  refuseDoubled(pair, rest);
-  const as = (pattern: string): string => pairWithPattern(text, place, { ...pair, patternAt }, pattern);
-  return [{ from: place.from, to: place.to, text: joinPairs(text, place, rest.map(as)) }];
+  refuseDuplicateKey(pair, rest);
+  const withPattern = (pattern: string): string => pairWithPattern(text, place, { ...pair, patternAt }, pattern);
+  return [{ from: place.from, to: place.to, text: joinPairs(text, place, rest.map(withPattern)) }];
 }
 
 /** Handles `hosts: m[1:3]`, which has no mapping. The remainder becomes a mapping if it needs several patterns. */
-function cutOnlyHost({ pattern, start, lastContent, line }: HostPair, names: ReadonlySet<string>): Splice {
+function removeFromScalar({ pattern, start, lastContent, line }: HostPair, names: ReadonlySet<string>): Splice {
   if (lastContent === start)
     return refuseLine(
       "inventory-line-fixed",
@@ -74,13 +74,13 @@ function cutOnlyHost({ pattern, start, lastContent, line }: HostPair, names: Rea
 }
 
 /** The offsets of a pair: its whole lines in block style, or from its key to the end of its value in flow style. */
-export interface PairPlace {
+export interface PairRange {
   readonly from: number;
   readonly to: number;
   readonly flow: boolean;
 }
 
-export function placeOfPair({ text }: YamlInventory, { written, start, lastContent, line }: HostPair): PairPlace {
+export function rangeOfPair({ text }: YamlInventory, { written, start, lastContent, line }: HostPair): PairRange {
   if (written === undefined)
     return refuseLine(
       "inventory-line-fixed",
@@ -98,30 +98,34 @@ export function placeOfPair({ text }: YamlInventory, { written, start, lastConte
 /** Returns the pair's text with its host pattern replaced. */
 export const pairWithPattern = (
   text: string,
-  { from, to }: PairPlace,
+  { from, to }: PairRange,
   { pattern, patternAt }: { readonly pattern: string; readonly patternAt: number },
   other: string,
 ): string => text.slice(from, patternAt) + other + text.slice(patternAt + pattern.length, to);
 
 /** Joins pairs with commas in flow style, and with line endings in block style. */
-export function joinPairs(text: string, { flow }: PairPlace, pairs: readonly string[]): string {
+export function joinPairs(text: string, { flow }: PairRange, pairs: readonly string[]): string {
   if (flow) return pairs.join(", ");
   const eol = eolOfText(text);
   return pairs.map((each, at) => (at < pairs.length - 1 && !each.endsWith("\n") ? each + eol : each)).join("");
 }
 
 /** In flow style, also removes the following comma (the preceding one for the last pair) and any emptied line. */
-export function removePair(text: string, { from, to, flow }: PairPlace): Splice[] {
+export function removePair(text: string, { from, to, flow }: PairRange): Splice[] {
   if (!flow) return [{ from, to, text: "" }];
-  const behind = /^\s*,/.exec(text.slice(to))?.[0].length;
-  const end = to + (behind ?? 0);
+  const commaLength = /^\s*,/.exec(text.slice(to))?.[0].length;
+  const end = to + (commaLength ?? 0);
   const start = lineStart(text, from);
   const tail = /^[ \t]*(?:#[^\r\n]*)?(\r?\n|$)/.exec(text.slice(end, lineEnd(text, end)));
   const isAlone = text.slice(start, from).trim() === "" && tail !== null && start > 0;
   const removal = isAlone
     ? { from: start, to: end + tail[0].length, text: "" }
-    : { from, to: end + (behind === undefined ? 0 : (/^[ \t]*/.exec(text.slice(end))?.[0].length ?? 0)), text: "" };
-  if (behind !== undefined) return [removal];
+    : {
+        from,
+        to: end + (commaLength === undefined ? 0 : (/^[ \t]*/.exec(text.slice(end))?.[0].length ?? 0)),
+        text: "",
+      };
+  if (commaLength !== undefined) return [removal];
   const comma = commaBefore(text, from);
   if (comma === undefined) return [removal];
   return isAlone ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
@@ -141,14 +145,14 @@ function commaBefore(text: string, from: number): number | undefined {
 }
 
 /** Keys must be unique, so a remaining part of the range must not equal another key of the mapping. */
-function refuseDoubled({ written, line, pattern }: HostPair, rest: readonly string[]): void {
-  const there = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
-  const twice = rest.find((each) => each !== pattern && there.includes(each));
-  if (twice !== undefined)
+function refuseDuplicateKey({ written, line, pattern }: HostPair, rest: readonly string[]): void {
+  const existingKeys = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
+  const duplicate = rest.find((each) => each !== pattern && existingKeys.includes(each));
+  if (duplicate !== undefined)
     refuseLine(
       "inventory-line-fixed",
       line,
-      `holds the host in a range beside ${twice}, which cannot be there twice`,
+      `holds the host in a range beside ${duplicate}, which cannot be there twice`,
       "write that range out",
     );
 }

@@ -11,7 +11,7 @@ import {
   type Scalar,
   visit,
 } from "yaml";
-import { type HostPattern, readHostPattern } from "../model/host-pattern.ts";
+import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import {
   type HostDeclaration,
   type GroupChild,
@@ -20,7 +20,7 @@ import {
   refuseLine,
 } from "../model/inventory.ts";
 import { usedVariableNames } from "../variables.ts";
-import { pairsOfMapping, resolveAlias, spellOnOneLine, type MappingPair, type OnRepeatedKey } from "./values.ts";
+import { pairsOfMapping, resolveAlias, formatOnOneLine, type MappingPair, type OnRepeatedKey } from "./values.ts";
 
 /** An entry of a `hosts:` mapping: a host or range, its variables, and its position in the text. */
 export interface HostPair extends HostPattern {
@@ -54,7 +54,7 @@ interface ParsedYaml {
   readonly repeated: Set<number>;
 }
 
-interface YamlReading extends ParsedYaml {
+interface YamlParseState extends ParsedYaml {
   readonly pairs: HostPair[];
   readonly known: Map<string, number>;
   readonly children: GroupChild[];
@@ -67,7 +67,7 @@ interface YamlReading extends ParsedYaml {
  * `vars`. @throws Refusal with the line number for invalid YAML, an invalid group or an encrypted file
  */
 export function readYamlPairs(text: string): YamlInventory {
-  const reading: YamlReading = {
+  const state: YamlParseState = {
     ...parseAsAnsible(text),
     pairs: [],
     known: new Map(),
@@ -75,8 +75,8 @@ export function readYamlPairs(text: string): YamlInventory {
     variables: [],
     count: 0,
   };
-  const { document } = reading;
-  for (const { name, value, line } of readMappingEntries(reading, document.contents, 1, "the inventory")) {
+  const { document } = state;
+  for (const { name, value, line } of readMappingEntries(state, document.contents, 1, "the inventory")) {
     if (name === "plugin")
       refuseLine(
         "inventory-plugin",
@@ -84,15 +84,15 @@ export function readYamlPairs(text: string): YamlInventory {
         "configures an inventory plugin, so the hosts are listed elsewhere",
         "edit them there",
       );
-    readGroup(reading, name, value, line, []);
+    readGroup(state, name, value, line, []);
   }
-  const { pairs, known, children, variables } = reading;
+  const { pairs, known, children, variables } = state;
   const hosts = pairs.flatMap(declarationsOf);
   return {
     text,
     document,
     pairs,
-    inventory: { hosts, known, declared: known, children, variables, varsOf: [], repeated: [...reading.repeated] },
+    inventory: { hosts, known, declared: known, children, variables, varsOf: [], repeated: [...state.repeated] },
   };
 }
 
@@ -110,11 +110,11 @@ function parseAsAnsible(text: string): ParsedYaml {
   if (text.startsWith("$ANSIBLE_VAULT"))
     refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
   // A lone CR ends a line for Ansible but not for the yaml package, so a comment would hide the following lines.
-  const lone = /\r(?!\n)/.exec(text);
-  if (lone !== null)
+  const loneReturn = /\r(?!\n)/.exec(text);
+  if (loneReturn !== null)
     refuseLine(
       "inventory-line",
-      text.slice(0, lone.index).split("\n").length,
+      text.slice(0, loneReturn.index).split("\n").length,
       "has U+000D alone for the end of a line",
       "save the file with line feeds",
     );
@@ -130,35 +130,35 @@ function declarationsOf({ group, line, when, names, variables, port }: HostPair)
   return names.map((name) => ({ group, name, line, at: when, variables, port }));
 }
 
-function readGroup(reading: YamlReading, group: string, node: unknown, line: number, path: readonly string[]): void {
+function readGroup(state: YamlParseState, group: string, node: unknown, line: number, path: readonly string[]): void {
   if (path.includes(group)) refuseLine("inventory-line", line, `makes group ${group} its own descendant`);
-  if (!reading.known.has(group)) reading.known.set(group, reading.count++);
-  for (const part of readMappingEntries(reading, node, line, `group ${group}`)) {
-    if (part.name === "hosts") readHosts(reading, group, part.value, part.line);
+  if (!state.known.has(group)) state.known.set(group, state.count++);
+  for (const part of readMappingEntries(state, node, line, `group ${group}`)) {
+    if (part.name === "hosts") readHosts(state, group, part.value, part.line);
     if (part.name === "vars")
-      for (const [key, value] of readVariables(reading, part.value, part.line, `variables of ${group}`))
-        reading.variables.push({ group, key, value });
+      for (const [key, value] of readVariables(state, part.value, part.line, `variables of ${group}`))
+        state.variables.push({ group, key, value });
     if (part.name !== "children") continue;
-    for (const child of readNames(reading, part.value, part.line, `children of ${group}`)) {
-      readGroup(reading, child.name, child.value, child.line, [...path, group]);
-      reading.children.push({ group, child: child.name, line: child.line, at: reading.count++ });
+    for (const child of readNames(state, part.value, part.line, `children of ${group}`)) {
+      readGroup(state, child.name, child.value, child.line, [...path, group]);
+      state.children.push({ group, child: child.name, line: child.line, at: state.count++ });
     }
   }
 }
 
-function readHosts(reading: YamlReading, group: string, node: unknown, at: number): void {
-  const { text, document } = reading;
-  for (const { name, value, line, written } of readNames(reading, node, at, `hosts of ${group}`)) {
+function readHosts(state: YamlParseState, group: string, node: unknown, at: number): void {
+  const { text, document } = state;
+  for (const { name, value, line, written } of readNames(state, node, at, `hosts of ${group}`)) {
     const key = written?.key ?? resolveAlias(document, node);
     const start = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
     const parsed = readPairPattern(name, line);
     const quotes = text.startsWith(name, start) ? 0 : text.startsWith(name, start + 1) ? 1 : undefined;
-    reading.pairs.push({
+    state.pairs.push({
       ...parsed,
       group,
       line,
-      when: reading.count++,
-      variables: readVariables(reading, value, line, "a host's variables"),
+      when: state.count++,
+      variables: readVariables(state, value, line, "a host's variables"),
       start,
       // A name that comes from an alias is written elsewhere and may be shared, so it gets an empty range here.
       lastContent: written
@@ -174,7 +174,7 @@ function readHosts(reading: YamlReading, group: string, node: unknown, at: numbe
 
 function readPairPattern(key: string, line: number): HostPattern {
   try {
-    return readHostPattern(key);
+    return parseHostPattern(key);
   } catch (error) {
     if (error instanceof RangeError) refuseLine("inventory-line", line, `cannot be understood: ${error.message}`);
     throw error;
@@ -189,15 +189,15 @@ interface YamlEntry {
 }
 
 /** Returns the entries of a mapping. A single name counts as one entry without a value. */
-function readNames(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
-  const only = resolveAlias(reading.document, node);
+function readNames(state: YamlParseState, node: unknown, line: number, what: string): YamlEntry[] {
+  const only = resolveAlias(state.document, node);
   if (isScalar(only) && typeof only.value === "string")
-    return [{ name: only.value, value: undefined, line: reading.lineAt(only.range?.[0] ?? 0) }];
-  return readMappingEntries(reading, node, line, what);
+    return [{ name: only.value, value: undefined, line: state.lineAt(only.range?.[0] ?? 0) }];
+  return readMappingEntries(state, node, line, what);
 }
 
-function readMappingEntries(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
-  const { document, lineAt } = reading;
+function readMappingEntries(state: YamlParseState, node: unknown, line: number, what: string): YamlEntry[] {
+  const { document, lineAt } = state;
   return readMapping(document, node, line, what, refuseRepeatedKey).map((each) => {
     const { key, value } = each;
     const keyLine = lineAt(key.range?.[0] ?? 0);
@@ -234,7 +234,7 @@ function orRefuseLine<T>(line: number, what: string, read: () => T): T {
   }
 }
 
-const NONE: Variables = new Map();
+const NO_VARIABLES: Variables = new Map();
 
 /** Includes the variables that come from aliases and merge keys (`<<`). */
 function readVariables(
@@ -248,7 +248,7 @@ function readVariables(
   const pairs = readMapping(document, node, line, what, onRepeated).filter(
     ({ key }) => only?.has(keyText(key)) ?? true,
   );
-  if (pairs.length === 0) return NONE;
+  if (pairs.length === 0) return NO_VARIABLES;
   return orRefuseLine(
     line,
     `has in ${what}`,
@@ -256,7 +256,7 @@ function readVariables(
       new Map(
         pairs.map(({ key, value }) => [
           keyText(key),
-          { form: "yaml", text: spellOnOneLine(document, value, onRepeated) },
+          { form: "yaml", text: formatOnOneLine(document, value, onRepeated) },
         ]),
       ),
   );

@@ -6,10 +6,10 @@
 import { alignLines } from "../../text/align-lines.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
 import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
-import { differentKey } from "../model/compare.ts";
-import type { GroupPlace } from "../model/inventory.ts";
+import { findDifferingKey } from "../model/compare.ts";
+import type { GroupLocation } from "../model/inventory.ts";
 import { expandPattern, patternsWithout } from "../model/ranges.ts";
-import { cutPair, joinPairs, pairWithPattern, placeOfPair } from "./cut.ts";
+import { removeFromPair, joinPairs, pairWithPattern, rangeOfPair } from "./cut.ts";
 import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
@@ -18,21 +18,21 @@ export function restoreToYaml(
   text: string,
   previous: string,
   names: ReadonlySet<string>,
-): { text: string; restored: GroupPlace[] } {
-  const now = readYamlPairs(text);
+): { text: string; restored: GroupLocation[] } {
+  const current = readYamlPairs(text);
   const former = readYamlPairs(previous);
-  const missing = findMissingPairs(now, former, names);
+  const missing = findMissingPairs(current, former, names);
   if (missing.length === 0) return { text, restored: [] };
   try {
-    return proveReturn(undoRemoval(text, former, missing), missing);
+    return verifyRestored(undoRemoval(text, former, missing), missing);
   } catch (error) {
     if (!(error instanceof Refusal) || missing.every(({ rest }) => rest.length === 0)) throw error;
-    const apart = undefinedIfRefused(() => {
-      const apart = readYamlPairs(writeHostApart(former, missing));
-      return proveReturn(undoRemoval(text, apart, findMissingPairs(now, apart, names)), missing);
+    const separated = undefinedIfRefused(() => {
+      const separated = readYamlPairs(separateHostFromRanges(former, missing));
+      return verifyRestored(undoRemoval(text, separated, findMissingPairs(current, separated, names)), missing);
     });
-    if (apart === undefined) throw error;
-    return apart;
+    if (separated === undefined) throw error;
+    return separated;
   }
 }
 
@@ -45,71 +45,72 @@ interface MissingPair {
   readonly rest: readonly string[];
 }
 
-function findMissingPairs(now: YamlInventory, former: YamlInventory, all: ReadonlySet<string>): MissingPair[] {
-  const there = new Set(now.inventory.hosts.filter(({ name }) => all.has(name)).map(({ group }) => group));
+function findMissingPairs(current: YamlInventory, former: YamlInventory, all: ReadonlySet<string>): MissingPair[] {
+  const matching = new Set(current.inventory.hosts.filter(({ name }) => all.has(name)).map(({ group }) => group));
   return former.pairs.flatMap((pair) => {
     const names = new Set(pair.names.filter((name) => all.has(name)));
-    if (names.size === 0 || there.has(pair.group)) return [];
+    if (names.size === 0 || matching.has(pair.group)) return [];
     const isWhole = names.size === pair.names.length;
     return [{ pair, names, rest: isWhole ? [] : patternsWithout(pair.pattern, (name) => names.has(name)) }];
   });
 }
 
 /** Removes duplicates, because an alias can put one pair into several groups. */
-const byPlace = (missing: readonly MissingPair[]): MissingPair[] => [
+const uniquePairs = (missing: readonly MissingPair[]): MissingPair[] => [
   ...new Map(missing.map((entry) => [entry.pair.start, entry])).values(),
 ];
 
 function undoRemoval(text: string, former: YamlInventory, missing: readonly MissingPair[]): string {
   const whole = missing.filter(({ rest }) => rest.length === 0).map(({ pair }) => pair);
-  const splices = byPlace(missing).flatMap(({ pair, names }) => cutPair(former, pair, names, whole));
+  const splices = uniquePairs(missing).flatMap(({ pair, names }) => removeFromPair(former, pair, names, whole));
   const hunks = hunksOf(former.text, splices);
-  const base = placeLines(applyHunks(former.text, hunks));
-  const lines = placeLines(text);
+  const base = parseKeyedLines(applyHunks(former.text, hunks));
+  const lines = parseKeyedLines(text);
   const aligned = alignLines(
     base.map(({ key }) => key),
     lines.map(({ key }) => key),
   );
-  const then = placeLines(former.text);
-  const insertions = hunks.map((hunk) => insertionOf(hunk, { base, lines, aligned, then }));
+  const formerLines = parseKeyedLines(former.text);
+  const insertions = hunks.map((hunk) => insertionOf(hunk, { base, lines, aligned, then: formerLines }));
   return joinLines(withInsertions(splitLines(text), insertions));
 }
 
 /** The former file (`then`), that file without the host (`base`), the current file (`lines`). */
 interface AlignedTexts {
-  readonly base: readonly PlacedLine[];
-  readonly lines: readonly PlacedLine[];
+  readonly base: readonly KeyedLine[];
+  readonly lines: readonly KeyedLine[];
   /** For each line of `base`, its index in `lines`. */
   readonly aligned: readonly (number | undefined)[];
-  readonly then: readonly PlacedLine[];
+  readonly then: readonly KeyedLine[];
 }
 
 function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
   const { rest, at, lines } = hunk;
-  if (rest.length === 0) return { at: placeFor(hunk, texts), replaced: 0, lines };
+  if (rest.length === 0) return { at: findInsertIndex(hunk, texts), replaced: 0, lines };
   const first = texts.aligned[at];
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { at: first, replaced: rest.length, lines };
   throw new Refusal(
     "no-way-back",
-    `line ${hunk.from + 1} of the former file was "${shown(lines[0]?.body)}" and would be "${shown(rest[0]?.body)}" without it, and the inventory has neither now`,
+    `line ${hunk.from + 1} of the former file was "${keyOfLine(lines[0]?.body)}" and would be "${keyOfLine(rest[0]?.body)}" without it, and the inventory has neither now`,
   );
 }
 
 /** Returns only the key of a line, because any value may be a secret. */
-const shown = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
+const keyOfLine = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
 /** Inserts after the nearest earlier host that both files have, or else before the nearest later one, or else last. */
-function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTexts): number {
-  const first = then[from];
+function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: formerLines }: AlignedTexts): number {
+  const first = formerLines[from];
   if (first === undefined) return lines.length;
   const [left, right] = [aligned[at - 1], aligned[at]];
-  const isSame = (n: number, now = aligned[n]): boolean => now !== undefined && lines[now]?.indent === base[n]?.indent;
+  const isSame = (n: number, current = aligned[n]): boolean =>
+    current !== undefined && lines[current]?.indent === base[n]?.indent;
   if (left !== undefined && right === left + 1 && isSame(at - 1) && isSame(at)) return right;
-  const isWithin = ({ path }: PlacedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
+  const isWithin = ({ path }: KeyedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
   const known = base
     .map((line, n) => ({ line, n, now: aligned[n] }))
-    .filter((entry): entry is { line: PlacedLine; n: number; now: number } => entry.now !== undefined);
+    .filter((entry): entry is { line: KeyedLine; n: number; now: number } => entry.now !== undefined);
   const above = known.findLast(({ line, n }) => n < at && isWithin(line));
   const below = known.find(({ line, n }) => n >= at && line.path === first.path && line.indent === first.indent);
   const header = known.find(({ line }) => line.owns === first.path);
@@ -131,7 +132,7 @@ function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTex
 }
 
 /** Returns the index after the lines below `from` that are indented more than `indent`. */
-function endOfBlock(lines: readonly PlacedLine[], from: number, indent: number): number {
+function endOfBlock(lines: readonly KeyedLine[], from: number, indent: number): number {
   let end = from + 1;
   for (let at = end; at < lines.length; at += 1) {
     const line = lines[at];
@@ -143,38 +144,40 @@ function endOfBlock(lines: readonly PlacedLine[], from: number, indent: number):
 }
 
 /** Rewrites the former file so that the host has a separate pair instead of being part of a range. */
-function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]): string {
+function separateHostFromRanges(former: YamlInventory, missing: readonly MissingPair[]): string {
   const { text } = former;
   return applySplices(
     text,
-    byPlace(missing).flatMap(({ pair, names, rest }) => {
+    uniquePairs(missing).flatMap(({ pair, names, rest }) => {
       if (rest.length === 0 || pair.patternAt === undefined) return [];
       const { patternAt, pattern } = pair;
-      const place = placeOfPair(former, pair);
+      const place = rangeOfPair(former, pair);
       const all = [
         ...rest.map((word) => ({ word, first: expandPattern(word)[0] ?? word })),
         ...[...names].map((word) => ({ word, first: word })),
       ];
       const order = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
-      const as = (other: string): string => pairWithPattern(text, place, { pattern, patternAt }, other);
-      const pairs = order.map(({ word }) => as(word));
+      const withPattern = (other: string): string => pairWithPattern(text, place, { pattern, patternAt }, other);
+      const pairs = order.map(({ word }) => withPattern(word));
       return [{ from: place.from, to: place.to, text: joinPairs(text, place, pairs) }];
     }),
   );
 }
 
 /** Verifies that the host is back in every group from which it was missing, with its former variables. */
-function proveReturn(text: string, missing: readonly MissingPair[]): { text: string; restored: GroupPlace[] } {
+function verifyRestored(text: string, missing: readonly MissingPair[]): { text: string; restored: GroupLocation[] } {
   const { pairs } = readRestoredText(text);
   const restored = missing.flatMap(({ pair: { group, variables, port }, names }) =>
     [...names].map((name) => {
-      const there = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
-      const same = there.find((pair) => pair.port === port && differentKey(variables, pair.variables) === undefined);
+      const matching = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
+      const same = matching.find(
+        (pair) => pair.port === port && findDifferingKey(variables, pair.variables) === undefined,
+      );
       if (same !== undefined) return { group, line: same.line };
-      const key = differentKey(variables, there[0]?.variables ?? new Map());
+      const key = findDifferingKey(variables, matching[0]?.variables ?? new Map());
       throw new Refusal(
         "no-way-back",
-        there.length === 0
+        matching.length === 0
           ? `with its former lines ${name} would not be in ${group}`
           : `with its former lines ${name} would have another value of ${key ?? "ansible_port"} than it had`,
       );
@@ -194,7 +197,7 @@ function readRestoredText(text: string): YamlInventory {
 }
 
 /** A line together with its enclosing keys, which is enough to find it in another version of the file. */
-export interface PlacedLine {
+export interface KeyedLine {
   readonly body: string;
   /** The indentation, or -1 for a blank line. */
   readonly indent: number;
@@ -208,7 +211,7 @@ export interface PlacedLine {
 
 const KEY = /^\s*(?:"([^"]*)"|'([^']*)'|([^\s#"'][^#]*?))\s*:(?=\s|$)/;
 
-function placeLines(text: string): PlacedLine[] {
+function parseKeyedLines(text: string): KeyedLine[] {
   const open: { indent: number; key: string }[] = [];
   return splitLines(text).map(({ body }) => {
     const indent = body.trim() === "" ? -1 : body.length - body.trimStart().length;
@@ -221,8 +224,8 @@ function placeLines(text: string): PlacedLine[] {
       .join("\0");
     if (key === undefined) return { body, indent, path, owns: undefined, key: `${path}\0\0${body.trim()}` };
     open.push({ indent, key });
-    const owns = path === "" ? key : `${path}\0${key}`;
-    return { body, indent, path, owns, key: `${owns}:` };
+    const childPath = path === "" ? key : `${path}\0${key}`;
+    return { body, indent, path, owns: childPath, key: `${childPath}:` };
   });
 }
 
@@ -270,7 +273,11 @@ function applyHunks(text: string, hunks: readonly Hunk[]): string {
   const changed = hunks
     .toReversed()
     .reduce<readonly TextLine[]>(
-      (now, { from, lines: { length }, rest }) => [...now.slice(0, from), ...rest, ...now.slice(from + length)],
+      (current, { from, lines: { length }, rest }) => [
+        ...current.slice(0, from),
+        ...rest,
+        ...current.slice(from + length),
+      ],
       lines,
     );
   return joinLines(changed);

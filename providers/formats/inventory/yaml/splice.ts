@@ -9,14 +9,14 @@ export interface Splice {
 export const applySplices = (text: string, splices: readonly Splice[]): string =>
   splices
     .toSorted((a, b) => b.from - a.from || b.to - a.to)
-    .reduce((now, { from, to, text: put }) => now.slice(0, from) + put + now.slice(to), text);
+    .reduce((result, { from, to, text: inserted }) => result.slice(0, from) + inserted + result.slice(to), text);
 
 /** Returns the line ending to use for a new line of this text. */
 export const eolOfText = (text: string): string => (text.includes("\r\n") ? "\r\n" : "\n");
 
 /** Returns the offset after the line ending of the line that contains `at`. */
 export const lineEnd = (text: string, at: number): number => {
-  const feed = text.indexOf("\n", at);
-  return feed < 0 ? text.length : feed + 1;
+  const newline = text.indexOf("\n", at);
+  return newline < 0 ? text.length : newline + 1;
 };
 export const lineStart = (text: string, at: number): number => (at === 0 ? 0 : text.lastIndexOf("\n", at - 1) + 1);

@@ -2,7 +2,7 @@
 import type { MoveToFront } from "../model/first.ts";
 import { refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
-import { joinPairs, pairWithPattern, placeOfPair, removePair } from "./cut.ts";
+import { joinPairs, pairWithPattern, rangeOfPair, removePair } from "./cut.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, lineStart } from "./splice.ts";
 
@@ -26,27 +26,27 @@ export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront)
 
 function movePairToFront(file: YamlInventory, first: HostPair, from: HostPair, name: string): Splice[] {
   const { text } = file;
-  const place = placeOfPair(file, from);
+  const place = rangeOfPair(file, from);
   const { patternAt, pattern } = from;
-  const as = (other: string): string => {
+  const withPattern = (other: string): string => {
     if (patternAt === undefined)
       return refuseLine("inventory-line-fixed", from.line, "has the host in a range with escapes", "write it without");
     return pairWithPattern(text, place, { pattern, patternAt }, other);
   };
   const rest = patternsWithout(pattern, (each) => each === name);
-  if (first === from) return [{ ...place, text: joinPairs(text, place, [name, ...rest].map(as)) }];
-  const target = placeOfPair(file, first);
+  if (first === from) return [{ ...place, text: joinPairs(text, place, [name, ...rest].map(withPattern)) }];
+  const target = rangeOfPair(file, first);
   if (rest.length > 0) {
-    const put = joinPairs(text, place, [as(name), ""]);
+    const inserted = joinPairs(text, place, [withPattern(name), ""]);
     return [
-      { from: target.from, to: target.from, text: put },
-      { ...place, text: joinPairs(text, place, rest.map(as)) },
+      { from: target.from, to: target.from, text: inserted },
+      { ...place, text: joinPairs(text, place, rest.map(withPattern)) },
     ];
   }
   const start = place.flow ? place.from : commentsAbove(text, place.from);
-  const at = target.flow ? target.from : frontOf(text, target.from);
-  const put = joinPairs(text, place, [text.slice(start, place.to), ""]);
-  return [{ from: at, to: at, text: put }, ...removePair(text, { ...place, from: start })];
+  const at = target.flow ? target.from : frontOffset(text, target.from);
+  const inserted = joinPairs(text, place, [text.slice(start, place.to), ""]);
+  return [{ from: at, to: at, text: inserted }, ...removePair(text, { ...place, from: start })];
 }
 
 /** Returns the offset at which the comments directly above a pair begin. */
@@ -58,7 +58,7 @@ function commentsAbove(text: string, at: number): number {
 }
 
 /** Comments directly below `hosts:` belong to the group. Comments after a blank line belong to the first pair. */
-function frontOf(text: string, at: number): number {
+function frontOffset(text: string, at: number): number {
   const start = commentsAbove(text, at);
   return start > 0 && text.slice(lineStart(text, start - 1), start).trim() === "" ? start : at;
 }

@@ -35,19 +35,19 @@ export function pairsOfMapping(
   if (path.includes(map)) throw new SyntaxError("an alias of itself");
   const direct: MappingPair[] = [];
   // Duplicates are detected here, because the yaml package's own check takes quadratic time.
-  const there = new Set<unknown>();
+  const seenKeys = new Set<unknown>();
   const merged: MappingPair[] = [];
   for (const pair of map.items) {
     const { key, value } = pair;
     if (!isScalar(key)) throw new SyntaxError("a key that is no plain name");
-    if (isMergeKey(key)) merged.push(...mergedOf(document, value, onRepeated, [...path, map]));
+    if (isMergeKey(key)) merged.push(...mergedPairs(document, value, onRepeated, [...path, map]));
     else {
-      if (there.size === there.add(key.value).size) onRepeated(key);
+      if (seenKeys.size === seenKeys.add(key.value).size) onRepeated(key);
       direct.push({ key, value: isNode(value) ? value : undefined, pair, map });
     }
   }
   // A duplicate key keeps its first position and its last value.
-  return merged.length === 0 && there.size === direct.length
+  return merged.length === 0 && seenKeys.size === direct.length
     ? direct
     : [...new Map([...merged, ...direct].map((entry) => [String(entry.key.value), entry])).values()];
 }
@@ -55,7 +55,7 @@ export function pairsOfMapping(
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
 /** Returns the pairs merged in by `<<`. The first of several mappings wins, so it is put last. */
-function mergedOf(
+function mergedPairs(
   document: Document,
   value: unknown,
   onRepeated: OnRepeatedKey,
@@ -75,20 +75,20 @@ export const resolveAlias = (document: Document, node: unknown): unknown =>
   isAlias(node) ? node.resolve(document) : node;
 
 /** Formats a node as one line of flow-style YAML. Equal texts mean equal values in Ansible. */
-export function spellOnOneLine(document: Document, node: unknown, onRepeated: OnRepeatedKey): string {
+export function formatOnOneLine(document: Document, node: unknown, onRepeated: OnRepeatedKey): string {
   const target = resolveAlias(document, node);
   if (!isNode(target)) return "null";
   return tagOf(target) + (isScalar(target) ? scalarText(target) : collectionText(document, target, onRepeated));
 }
 
 function collectionText(document: Document, node: Node, onRepeated: OnRepeatedKey): string {
-  const spell = (inner: unknown): string => spellOnOneLine(document, inner, onRepeated);
+  const format = (inner: unknown): string => formatOnOneLine(document, inner, onRepeated);
   if (isMap(node))
     return `{${pairsOfMapping(document, node, onRepeated)
-      .map(({ key, value }) => `${spell(key)}: ${spell(value)}`)
+      .map(({ key, value }) => `${format(key)}: ${format(value)}`)
       .join(", ")}}`;
   if (!isCollection(node)) return "null";
-  return `[${node.items.map((item) => (isPair(item) ? "null" : spell(item))).join(", ")}]`;
+  return `[${node.items.map((item) => (isPair(item) ? "null" : format(item))).join(", ")}]`;
 }
 
 function tagOf({ tag }: Node): string {

@@ -51,7 +51,7 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
       // The restart may drop the SSH connection before the command's result arrives.
       if (unknownOutcomes(error).length === 0) throw error;
     });
-  const askRestarted = async (): Promise<{ done: true } | { seen: string }> => {
+  const checkRestarted = async (): Promise<{ done: true } | { seen: string }> => {
     const { state, since } = await readState();
     if (state !== "active") return { seen: `it is ${escapeControls(state.slice(0, 40))}` };
     if (since === before.since) return { seen: "it has not restarted" };
@@ -62,12 +62,12 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
     context,
     `${name} answers again, and NetworkManager has restarted (check \`journalctl -u NetworkManager\` on its console)`,
     180,
-    () => askRestarted().catch((error: unknown) => ({ seen: messageOf(error) })),
+    () => checkRestarted().catch((error: unknown) => ({ seen: messageOf(error) })),
   );
 }
 
 /** Tries each port, and prints `open` (connected), `free` (connection refused) or `shut` (blocked). */
-export const knockScript = (address: string, ports: readonly number[]): string =>
+export const portCheckScript = (address: string, ports: readonly number[]): string =>
   sh`for port in ${ports.map(String)}; do
   said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1) && said=open
   case $said in open) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
@@ -75,26 +75,31 @@ done`;
 
 const addressOf = ({ change }: StepContext, name: string): string => returningHosts(change)[name]?.address ?? name;
 
-async function knock(context: StepContext, name: string, from: string, ports: readonly number[]): Promise<string[]> {
+async function checkPorts(
+  context: StepContext,
+  name: string,
+  from: string,
+  ports: readonly number[],
+): Promise<string[]> {
   const options = { what: `trying the ports of ${name}`, deadline: 60 };
-  const { stdout } = await remoteHostOf(context, from).ask(knockScript(addressOf(context, name), ports), options);
+  const { stdout } = await remoteHostOf(context, from).ask(portCheckScript(addressOf(context, name), ports), options);
   return stdout.split("\n");
 }
 
 /** Runs before etcd is changed, because a member that the others cannot reach would count against the quorum. */
 async function requireOpenPorts(context: StepContext, name: string, { from, ports }: FirstStart): Promise<void> {
-  const [address, answers] = [addressOf(context, name), await knock(context, name, from, ports)];
+  const [address, answers] = [addressOf(context, name), await checkPorts(context, name, from, ports)];
   const open = ports.filter((port) => answers.includes(`${port} open`));
   if (open.length > 0)
     throw new Refusal(
       "return-occupied",
       `${from} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
     );
-  const shut = ports.filter((port) => !answers.includes(`${port} free`));
-  if (shut.length > 0)
+  const blocked = ports.filter((port) => !answers.includes(`${port} free`));
+  if (blocked.length > 0)
     throw new Refusal(
       "return-firewall",
-      `${from} does not get through to ${name} (${address}) on port ${shut.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
+      `${from} does not get through to ${name} (${address}) on port ${blocked.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
     );
 }
 
@@ -107,7 +112,7 @@ done; echo resolved`;
 /** Reports blocked ports and DNS failures as notes. Never throws. @param from the remaining master to test from */
 export async function checkPortsAndDns(context: StepContext, name: string, from: string): Promise<void> {
   const ports = secondaryPorts.map(({ port }) => port);
-  const answers = await knock(context, name, from, ports).catch(messageOf);
+  const answers = await checkPorts(context, name, from, ports).catch(messageOf);
   if (typeof answers === "string")
     context.session.pages.found(`the ports ${ports.join(", ")} of ${name} could not be checked: ${answers}`);
   else

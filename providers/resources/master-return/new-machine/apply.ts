@@ -3,23 +3,23 @@ import { posix } from "node:path";
 import { removeMember } from "../../../actions/etcd/apply.ts";
 import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
 import { differencesOn } from "../../../backup/new-machine/collect.ts";
-import { type Restoration, putBackFiles } from "../../../backup/restore/apply.ts";
+import { type RestoreRequest, restoreFiles } from "../../../backup/restore/apply.ts";
 import { entriesToRestore } from "../../../backup/restore/compare.ts";
 import { linksList, linksScript } from "../../../backup/restore/script.ts";
-import { archivesOfMaster, packedInTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
+import { archivesOfMaster, packAsTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
 import { decryptionOptionsFor } from "../../../backup/store/open-archive.ts";
 import { hasApiManifest, manifestPaths } from "../../../cluster/archive/master-files.ts";
 import { masterPaths } from "../../../cluster/paths.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
-import { afterReturn, losingMember } from "../../../engine/model/returns.ts";
+import { afterReturn, lostMemberRemoval } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import type { Settings } from "../../../formats/settings.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../../remote/host/host.ts";
 
-export async function putMasterOnMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
+export async function restoreOnNewMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
   const { session, change } = context;
   await unpackMaster(remoteHostOf(context, step.host), step, {
     settings: change.settings,
@@ -28,7 +28,7 @@ export async function putMasterOnMachine(context: StepContext, step: Step<"resto
   });
 }
 
-interface UnpackOptions extends Pick<Restoration, "run" | "root"> {
+interface UnpackOptions extends Pick<RestoreRequest, "run" | "root"> {
   readonly settings: Settings;
   /** The machine id that the host must have. No files are written to any other machine. */
   readonly machine: string;
@@ -55,7 +55,7 @@ export async function unpackMaster(
       `${host.name} gets no files: its machine id is ${machineId}, not ${machine}`,
     );
   const place = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
-  await putBackFiles(host, { ...place, opening: decryptionOptionsFor(settings.backup.identity), differences });
+  await restoreFiles(host, { ...place, opening: decryptionOptionsFor(settings.backup.identity), differences });
   const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
   const stdin = linksList([...new Set(folders), ...entries.links], run);
   await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });
@@ -69,10 +69,10 @@ export async function unpackMaster(
     }));
   for (const manifest of manifests) {
     const seen = await differencesOn(host, { folders: [], files: [manifest.entry] }, root);
-    await putBackFiles(host, {
+    await restoreFiles(host, {
       ...place,
       opening: {},
-      packed: await packedInTar([manifest]),
+      packed: await packAsTar([manifest]),
       differences: seen.differences,
     });
   }
@@ -82,4 +82,4 @@ export const takeOutUntilReady = (context: StepContext, { balancers, node }: Ste
   takeOutOfPools({ ...context, change: afterReturn(context.change) }, balancers, node);
 
 export const removeLostMember = (context: StepContext, step: Step<"remove-lost-member">): Promise<void> =>
-  removeMember({ ...context, change: losingMember(step.of, context.change) }, { ...step, do: "remove-member" });
+  removeMember({ ...context, change: lostMemberRemoval(step.of, context.change) }, { ...step, do: "remove-member" });

@@ -19,19 +19,19 @@ import {
 
 const m3 = master(3);
 const change: Change = withRetired(changeWithout(3, []), { [m3]: masterAddress(3) });
-const judgedAgain = (world: World, asked = change) => {
-  const { refusals, notes } = judge(world, asked, mastersOf(3));
+const resultFor = (world: World, requested = change) => {
+  const { refusals, notes } = judge(world, requested, mastersOf(3));
   return { refusals, notes: notes.filter((note) => note.startsWith(m3)) };
 };
-const whole = healthyWorld(3);
-const { cluster: ofFour } = healthyWorld(4);
+const healthy = healthyWorld(3);
+const { cluster: fourMasterCluster } = healthyWorld(4);
 
 describe("a retired master", () => {
   it("is not mentioned if nothing refers to it", () =>
-    assert.deepEqual(judgedAgain(whole), { refusals: [], notes: [] }));
+    assert.deepEqual(resultFor(healthy), { refusals: [], notes: [] }));
 
   it("gets a note with the location and advice if the inventory lists it again", () =>
-    assert.deepEqual(judgedAgain({ ...whole, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) }), {
+    assert.deepEqual(resultFor({ ...healthy, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) }), {
       refusals: [],
       notes: [
         `${m3} (192.168.55.21) left, and is named again in the inventory's [masters], [etcd]; nothing is done about that: take it out there, or, if it is a master again, declare it`,
@@ -39,7 +39,7 @@ describe("a retired master", () => {
     }));
 
   it("gets a note on how to stop it if its old machine was started and has registered again", () => {
-    const { refusals, notes } = judgedAgain({ ...whole, cluster: ofFour });
+    const { refusals, notes } = resultFor({ ...healthy, cluster: fourMasterCluster });
     assert.deepEqual(refusals, []);
     assert.match(
       notes.join(),
@@ -48,14 +48,14 @@ describe("a retired master", () => {
   });
 
   it("is not mentioned if it is now an ordinary node", () => {
-    const again = withCluster({ ...whole, cluster: ofFour }, ({ nodes, endpoints }) => ({
+    const again = withCluster({ ...healthy, cluster: fourMasterCluster }, ({ nodes, endpoints }) => ({
       nodes: nodes.map((node) => (node.name === m3 ? { ...node, master: false } : node)),
       endpoints: { ...endpoints, addresses: endpoints.addresses.slice(0, 3) },
     }));
-    assert.deepEqual(judgedAgain(again), { refusals: [], notes: [] });
+    assert.deepEqual(resultFor(again), { refusals: [], notes: [] });
   });
 
-  const member = withEtcd(whole, ({ members }) => ({
+  const member = withEtcd(healthy, ({ members }) => ({
     members: [
       ...members,
       {
@@ -69,12 +69,12 @@ describe("a retired master", () => {
     ],
   }));
   it("is refused once, with the line to declare it, if it is an etcd member again", () =>
-    assert.deepEqual(judgedAgain(member).refusals, [
+    assert.deepEqual(resultFor(member).refusals, [
       `${m3} (192.168.55.21) left, and is a master of the cluster again, in etcd (member ${memberIdOf(5)}): declare it, as \`${m3}: { address: 192.168.55.21 }\` below openshift-masters:masters`,
     ]));
   it("is refused as an undeclared etcd member if the state has no record of its retirement", () =>
     assert.match(
-      judgedAgain(member, changeWithout(3, [])).refusals.join(),
+      resultFor(member, changeWithout(3, [])).refusals.join(),
       /^etcd has a member that is not declared: c9d21f3e5a7b6c80/,
     ));
 });

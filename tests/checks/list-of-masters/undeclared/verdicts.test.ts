@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   halfRetiredHosts,
-  judgeUndeclared,
-  undeclaredToVisit,
+  classifyUndeclared,
+  undeclaredToProbe,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
 import type { KeptFile } from "../../../../providers/cluster/host/kept-copies.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
@@ -24,13 +24,13 @@ import {
   masterAddress,
   memberIdOf,
   probedAt,
-  swap,
+  replaceOrThrow,
   unreachable,
   withCluster,
   withEtcd,
   withFile,
   withMaster,
-  withMasterConfig,
+  withHaproxyConfig,
   worldAfter,
 } from "../../../support/world.ts";
 
@@ -47,7 +47,7 @@ const retirement = changeWithout(4, [3]);
 const adoption = (acknowledge: readonly string[] = []): Change => changeWithout(3, [], acknowledge);
 
 /** Applies a planner's steps to the world until its plan is empty. */
-function carriedOut(world: World, plan: Planner, change: Change): World {
+function applyPlanner(world: World, plan: Planner, change: Change): World {
   let state = world;
   for (let rounds = 0; rounds < 20; rounds += 1) {
     const steps = plan(state, change);
@@ -58,16 +58,16 @@ function carriedOut(world: World, plan: Planner, change: Change): World {
 }
 
 /** This inventory has master-3's address. If steps run out of order, nothing else may link its name to its address. */
-const worldOfWords: World = {
+const worldWithAddress: World = {
   ...healthyWorld(4, [m3]),
   inventory: inventoryOfFile(
     "/srv/stack/hosts",
-    swap(inventoryText(4), `${m3}\n`, `${m3} openshift_ip=${masterAddress(3)}\n`),
+    replaceOrThrow(inventoryText(4), `${m3}\n`, `${m3} openshift_ip=${masterAddress(3)}\n`),
   ),
 };
 
 /** Returns the four-master world after only the given parts of master-3's retirement. */
-function after4(
+function partlyRetired(
   done: readonly string[],
   from = healthyWorld(4, [m3]),
 ): { world: World; kept: UndeclaredFacts["kept"] } {
@@ -85,13 +85,13 @@ function after4(
             left: [m3],
           },
         ];
-      return carriedOut(state, plannersByPart[part] ?? assert.fail(part), retirement);
+      return applyPlanner(state, plannersByPart[part] ?? assert.fail(part), retirement);
     }, from);
   return { world, kept };
 }
 
 /** Returns the world as a first run sees it, with master-3 under `undeclared` instead of `hosts`. */
-function seenBy({ world, kept }: ReturnType<typeof after4>): World {
+function asFirstRun({ world, kept }: ReturnType<typeof partlyRetired>): World {
   const { [m3]: host, ...masters } = world.hosts;
   return { ...world, hosts: masters, undeclared: { hosts: host === undefined ? {} : { [m3]: host }, kept } };
 }
@@ -100,24 +100,24 @@ const leaving = (world: World): World => ({
   ...world,
   hosts: { ...world.hosts, ...(world.undeclared?.hosts ?? {}) },
 });
-const adopted = (done: readonly string[], from?: World): World => seenBy(after4(done, from));
+const adopted = (done: readonly string[], from?: World): World => asFirstRun(partlyRetired(done, from));
 
 /** Simulates the first `up`: finds the half-retired hosts, and applies all planners to them. */
 function runUp(world: World, change: Change): { world: World; change: Change; refusals: readonly string[] } {
   const found = halfRetiredHosts(world, change);
-  const asked = withLeaving(change, asMasters(found));
+  const requested = withLeaving(change, asMasters(found));
   const state = Object.keys(found).length === 0 ? world : leaving(world);
-  const { refusals, passing } = judge(state, asked, undefined);
-  if (refusals.length + passing.length > 0) return { world, change: asked, refusals: [...refusals, ...passing] };
+  const { refusals, passing } = judge(state, requested, undefined);
+  if (refusals.length + passing.length > 0) return { world, change: requested, refusals: [...refusals, ...passing] };
   return {
-    world: Object.values(plannersByPart).reduce((world, plan) => carriedOut(world, plan, asked), state),
-    change: asked,
+    world: Object.values(plannersByPart).reduce((world, plan) => applyPlanner(world, plan, requested), state),
+    change: requested,
     refusals,
   };
 }
 
 /** Returns the facts to compare. Time-dependent values, backup copies and the pods of a deleted Node are left out. */
-const shown = ({ hosts, balancers, nodes, inventory, cluster }: World) =>
+const comparableFacts = ({ hosts, balancers, nodes, inventory, cluster }: World) =>
   JSON.parse(
     JSON.stringify({ hosts, balancers, nodes, inventory, cluster }, (key, value: unknown) =>
       ["listeners", "configChanged", "stats", "former"].includes(key) || (key === "pods" && !Array.isArray(value))
@@ -127,10 +127,10 @@ const shown = ({ hosts, balancers, nodes, inventory, cluster }: World) =>
           : value,
     ),
   ) as object;
-const undisturbed = shown(after4(chainParts).world);
+const expectedFacts = comparableFacts(partlyRetired(chainParts).world);
 
-const only = (world: World, change = adoption()) => {
-  const all = judgeUndeclared(world, change);
+const onlyVerdict = (world: World, change = adoption()) => {
+  const all = classifyUndeclared(world, change);
   assert.equal(all.length, 1, all.map(({ text }) => text).join("\n"));
   return all[0] ?? assert.fail();
 };
@@ -140,64 +140,64 @@ describe("every combination of completed retirement steps", () => {
     chainParts.filter((_part, n) => (bits >> n) & 1),
   );
   /** These parts are combined: a stopped API implies stopped controllers, a cordoned Node and a removed endpoint. */
-  const goTogether = ["Controllers", "NodeDrain", "StaticPods", "ServiceEndpoints"];
+  const coupledParts = ["Controllers", "NodeDrain", "StaticPods", "ServiceEndpoints"];
   const grid = sets.filter((done) =>
-    [0, goTogether.length].includes(goTogether.filter((part) => done.includes(part)).length),
+    [0, coupledParts.length].includes(coupledParts.filter((part) => done.includes(part)).length),
   );
   const counted = { leaves: 0, refused: 0, told: 0, nothing: 0 };
   for (const size of chainParts.keys())
     it(`${size} of ${chainParts.length} parts done: the retirement is finished normally, or refused without changes`, () => {
       for (const done of grid.filter(({ length }) => length === size)) {
-        const world = adopted(done, worldOfWords);
-        const [verdict] = judgeUndeclared(world, adoption());
+        const world = adopted(done, worldWithAddress);
+        const [verdict] = classifyUndeclared(world, adoption());
         counted[verdict?.says ?? "nothing"] += 1;
-        const ended = runUp(world, adoption());
-        const why = `${done.join()}: ${verdict?.says ?? "nothing"}: ${verdict?.text ?? ""}: ${ended.refusals.join("; ")}`;
+        const result = runUp(world, adoption());
+        const context = `${done.join()}: ${verdict?.says ?? "nothing"}: ${verdict?.text ?? ""}: ${result.refusals.join("; ")}`;
         // With the node service stopped, static pods keep running after their manifests are removed.
-        const runsAlone =
+        const hasOrphanedPods =
           done.includes("NodeRemoval") && !(done.includes("StaticPods") && done.includes("EtcdMembership"));
-        if (verdict?.says === "leaves" && runsAlone) {
-          assert.match(ended.refusals.join("\n"), /^the node service of .* is not running.*$/, why);
-          assert.equal(ended.world, world, why);
+        if (verdict?.says === "leaves" && hasOrphanedPods) {
+          assert.match(result.refusals.join("\n"), /^the node service of .* is not running.*$/, context);
+          assert.equal(result.world, world, context);
         } else if (verdict?.says === "leaves") {
-          assert.deepEqual(ended.refusals, [], why);
-          assert.deepEqual(addressesOf(leavingHosts(ended.change)), { [m3]: masterAddress(3) }, why);
-          assert.deepEqual(shown(ended.world), undisturbed, why);
-        } else assert.equal(ended.world, world, why);
-        if (verdict?.says === "refused") assert.deepEqual(ended.refusals, [verdict.text], why);
+          assert.deepEqual(result.refusals, [], context);
+          assert.deepEqual(addressesOf(leavingHosts(result.change)), { [m3]: masterAddress(3) }, context);
+          assert.deepEqual(comparableFacts(result.world), expectedFacts, context);
+        } else assert.equal(result.world, world, context);
+        if (verdict?.says === "refused") assert.deepEqual(result.refusals, [verdict.text], context);
       }
     });
   it("all parts done: nothing is found and no host leaves", () => {
-    assert.deepEqual(judgeUndeclared(adopted(chainParts), adoption()), []);
-    assert.deepEqual(undeclaredToVisit(adopted(chainParts), adoption()), {});
+    assert.deepEqual(classifyUndeclared(adopted(chainParts), adoption()), []);
+    assert.deepEqual(undeclaredToProbe(adopted(chainParts), adoption()), {});
   });
   it("most combinations are finished rather than refused", () =>
     assert.ok(counted.leaves > 160, JSON.stringify(counted)));
 
   /** Stopped controllers alone do not show that a retirement has begun. */
-  const isWhole = (n: number): boolean => n <= chainParts.indexOf(pool0);
+  const isIntact = (n: number): boolean => n <= chainParts.indexOf(pool0);
   for (const n of chainParts.keys())
-    it(`a run that was killed before ${chainParts[n] ?? ""}: ${isWhole(n) ? "it is refused" : "it is finished"}`, () => {
-      const verdict = only(adopted(chainParts.slice(0, n)));
-      assert.equal(verdict.says, isWhole(n) ? "refused" : "leaves", verdict.text);
+    it(`a run that was killed before ${chainParts[n] ?? ""}: ${isIntact(n) ? "it is refused" : "it is finished"}`, () => {
+      const verdict = onlyVerdict(adopted(chainParts.slice(0, n)));
+      assert.equal(verdict.says, isIntact(n) ? "refused" : "leaves", verdict.text);
     });
   for (const n of chainParts.keys())
     it(`a first run that is killed before ${chainParts[n] ?? ""} is finished by the next run`, () => {
-      const asked = withLeaving(adoption(), asMasters({ [m3]: masterAddress(3) }));
-      let world = after4([pool0]);
+      const requested = withLeaving(adoption(), asMasters({ [m3]: masterAddress(3) }));
+      let world = partlyRetired([pool0]);
       for (const [at, part] of chainParts.entries()) {
         if (at === n) break;
-        const { kept } = after4([pool0]);
-        world = { world: carriedOut(world.world, plannersByPart[part] ?? assert.fail(), asked), kept };
+        const { kept } = partlyRetired([pool0]);
+        world = { world: applyPlanner(world.world, plannersByPart[part] ?? assert.fail(), requested), kept };
       }
-      assert.deepEqual(shown(runUp(seenBy(world), adoption()).world), undisturbed);
+      assert.deepEqual(comparableFacts(runUp(asFirstRun(world), adoption()).world), expectedFacts);
     });
 });
 
 describe("the preview", () => {
   it("shows the address of a half-retired master, where it is already removed, and where it is still listed", () => {
     const world = adopted(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
-    assert.deepEqual(undeclaredToVisit(world, adoption()), { [m3]: masterAddress(3) });
+    assert.deepEqual(undeclaredToProbe(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
       leaving(world),
       withLeaving(adoption(), asMasters(halfRetiredHosts(world, adoption()))),
@@ -212,7 +212,7 @@ describe("the preview", () => {
     );
   });
   it("shows how to declare a working master, and says that it is not retired", () => {
-    const verdict = only(adopted([]));
+    const verdict = onlyVerdict(adopted([]));
     assert.equal(verdict.says, "refused");
     assert.match(
       verdict.text,
@@ -222,60 +222,61 @@ describe("the preview", () => {
   });
   it("explains how to start retiring a master that only lacks its etcd member, and that advice works", () => {
     const world = adopted(["EtcdMembership"]);
-    const verdict = only(world);
+    const verdict = onlyVerdict(world);
     assert.equal(verdict.says, "refused");
     assert.match(
       verdict.text,
       /etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver\.yaml there from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled, and `pulumi up`/,
     );
     assert.doesNotMatch(verdict.text, /declare it, as/);
-    const moved = withMaster(after4(["EtcdMembership"]).world, m3, {
+    const moved = withMaster(partlyRetired(["EtcdMembership"]).world, m3, {
       pods: ["controller.yaml"],
       disabledPods: ["apiserver.yaml", "etcd.yaml"],
     });
-    assert.equal(only(seenBy({ world: moved, kept: {} })).says, "leaves");
+    assert.equal(onlyVerdict(asFirstRun({ world: moved, kept: {} })).says, "leaves");
   });
 });
 
 describe("a master that is undeclared by mistake is never retired", () => {
-  const whole = after4([]).world;
+  const intact = partlyRetired([]).world;
   const refused = (world: World, sentence: RegExp, kept: UndeclaredFacts["kept"] = {}) => {
-    const verdict = only(seenBy({ world, kept }));
+    const verdict = onlyVerdict(asFirstRun({ world, kept }));
     assert.equal(verdict.says, "refused", verdict.text);
     assert.match(verdict.text, sentence);
-    assert.deepEqual(leavingHosts(runUp(seenBy({ world, kept }), adoption()).change), {});
+    assert.deepEqual(leavingHosts(runUp(asFirstRun({ world, kept }), adoption()).change), {});
   };
-  const cordoned = withCluster(whole, ({ nodes }) => ({
+  const cordoned = withCluster(intact, ({ nodes }) => ({
     nodes: nodes.map((node) => (node.name === m3 ? { ...node, unschedulable: true } : node)),
   }));
-  const off = (world: World) =>
+  const withApiOff = (world: World) =>
     withMaster(world, m3, { pods: ["etcd.yaml"], disabledPods: ["apiserver.yaml", "controller.yaml"] });
-  const notIn = (world: World, balancer: string) =>
-    withMasterConfig(world, balancer, (text) =>
-      swap(text, `    server      master3 ${masterAddress(3)}:8443 check\n`, ""),
+  const withoutServerLine = (world: World, balancer: string) =>
+    withHaproxyConfig(world, balancer, (text) =>
+      replaceOrThrow(text, `    server      master3 ${masterAddress(3)}:8443 check\n`, ""),
     );
 
   it("if it is cordoned", () => refused(cordoned, /but its Node is unschedulable, as after maintenance\./));
   it("if it is disabled on every load balancer", () => {
     const disable = (text: string) =>
-      swap(text, `${masterAddress(3)}:8443 check`, `${masterAddress(3)}:8443 check disabled`);
-    refused(withMasterConfig(withMasterConfig(whole, lb0, disable), lb1, disable), /master3, line 26, disabled/);
+      replaceOrThrow(text, `${masterAddress(3)}:8443 check`, `${masterAddress(3)}:8443 check disabled`);
+    refused(withHaproxyConfig(withHaproxyConfig(intact, lb0, disable), lb1, disable), /master3, line 26, disabled/);
   });
   it("if it was never added to a pool", () =>
-    refused(notIn(whole, lb1), /the pool of lb-1\.example\.com does not have it/));
+    refused(withoutServerLine(intact, lb1), /the pool of lb-1\.example\.com does not have it/));
   it("if it was removed from all pools manually", () =>
-    refused(notIn(notIn(whole, lb0), lb1), /pool of lb-0\.example\.com, lb-1/));
-  it("if its API is disabled", () => refused(off(whole), /but its API's manifest is in disabled\/, as after/));
-  it("if it is cordoned and its API is disabled", () => refused(off(cordoned), /its Node is unschedulable, its API's/));
+    refused(withoutServerLine(withoutServerLine(intact, lb0), lb1), /pool of lb-0\.example\.com, lb-1/));
+  it("if its API is disabled", () => refused(withApiOff(intact), /but its API's manifest is in disabled\/, as after/));
+  it("if it is cordoned and its API is disabled", () =>
+    refused(withApiOff(cordoned), /its Node is unschedulable, its API's/));
   it("if it has no etcd member", () =>
     refused(
-      withEtcd(whole, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) })),
+      withEtcd(intact, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) })),
       /but etcd does not have it, as after maintenance/,
     ));
   it("if it never ran etcd and its API is disabled", () =>
     refused(
       withMaster(
-        off(withEtcd(whole, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }))),
+        withApiOff(withEtcd(intact, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }))),
         m3,
         {
           etcdData: false,
@@ -286,7 +287,7 @@ describe("a master that is undeclared by mistake is never retired", () => {
     ));
   it("if it has no Node", () =>
     refused(
-      withCluster(whole, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== m3) })),
+      withCluster(intact, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== m3) })),
       /is not declared and is a master: in etcd/,
     ));
   describe("if it is missing from a pool, but listed in a backup copy of the configuration", () => {
@@ -301,56 +302,59 @@ describe("a master that is undeclared by mistake is never retired", () => {
     for (const [what, text, at, left] of copies)
       it(what, () => {
         const kept = { [lb0]: [{ ...fileFactsOf("/k", text), at, ...(left && { left }) }] };
-        refused(notIn(whole, lb0), /the pool of lb-0\.example\.com does not have it/, kept);
+        refused(withoutServerLine(intact, lb0), /the pool of lb-0\.example\.com does not have it/, kept);
       });
     it("but the retirement counts as begun if the copy is from the run that retired it", () => {
       const kept = { [lb0]: [{ ...fileFactsOf("/k", section), at: probedAt, left: ["master-2.example.com", m3] }] };
-      assert.equal(only(seenBy({ world: notIn(whole, lb0), kept })).says, "leaves");
+      assert.equal(onlyVerdict(asFirstRun({ world: withoutServerLine(intact, lb0), kept })).says, "leaves");
     });
   });
 
   it("if the cluster, etcd or the inventory cannot be queried", () => {
-    const begun = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
+    const begun = partlyRetired(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     for (const world of [
       { ...begun.world, cluster: { unreachable: "refused" } },
       withCluster(begun.world, { unknown: ["nodes: timeout"], nodes: [] }),
       { ...begun.world, inventory: { unreachable: "ENOENT" } },
       withEtcd(begun.world, { healthy: false }),
     ])
-      assert.deepEqual(halfRetiredHosts(seenBy({ ...begun, world }), adoption()), {});
+      assert.deepEqual(halfRetiredHosts(asFirstRun({ ...begun, world }), adoption()), {});
   });
   it("if the load balancers are unreachable, which does not count as missing from their pools", () => {
-    const world = unreachable(unreachable(off(notIn(notIn(whole, lb0), lb1)), lb0), lb1);
-    assert.equal(only(seenBy({ world, kept: {} })).says, "refused");
+    const world = unreachable(
+      unreachable(withApiOff(withoutServerLine(withoutServerLine(intact, lb0), lb1)), lb0),
+      lb1,
+    );
+    assert.equal(onlyVerdict(asFirstRun({ world, kept: {} })).says, "refused");
   });
 });
 
 describe("an undeclared master that is unreachable", () => {
-  const silent = (done: readonly string[]) => {
-    const { world, kept } = after4(done);
-    return seenBy({ world: unreachable(world, m3), kept });
+  const unreachableAfter = (done: readonly string[]) => {
+    const { world, kept } = partlyRetired(done);
+    return asFirstRun({ world: unreachable(world, m3), kept });
   };
   /** The host is unreachable, and its Node is NotReady. */
   const dead = (done: readonly string[]) =>
-    withCluster(silent(done), ({ nodes }) => ({
+    withCluster(unreachableAfter(done), ({ nodes }) => ({
       nodes: nodes.map((node) => (node.name === m3 ? { ...node, ready: false } : node)),
     }));
   const gone = adoption([`host-gone:${m3}`]);
   for (const done of [[], [pool0], ["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
     it(`with ${done.join() || "nothing"} done, is refused until host-gone is acknowledged, and then retired`, () => {
-      const verdict = only(dead(done));
+      const verdict = onlyVerdict(dead(done));
       assert.equal(verdict.says, "refused");
       assert.match(
         verdict.text,
         /cannot be reached \(.*handshake\).*: declare it, as .*; or, .* acknowledge `host-gone:master-3\.example\.com`/,
       );
-      const ended = runUp(dead(done), gone);
-      assert.deepEqual([ended.refusals, addressesOf(leavingHosts(ended.change))], [[], { [m3]: masterAddress(3) }]);
-      assert.ok(isReachable(ended.world.cluster));
-      assert.ok(!ended.world.cluster.nodes.some(({ name }) => name === m3));
+      const result = runUp(dead(done), gone);
+      assert.deepEqual([result.refusals, addressesOf(leavingHosts(result.change))], [[], { [m3]: masterAddress(3) }]);
+      assert.ok(isReachable(result.world.cluster));
+      assert.ok(!result.world.cluster.nodes.some(({ name }) => name === m3));
     });
   it("is refused while its Node is Ready, even if host-gone is acknowledged", () => {
-    const verdict = only(silent([]), gone);
+    const verdict = onlyVerdict(unreachableAfter([]), gone);
     assert.equal(verdict.says, "refused");
     assert.match(
       verdict.text,
@@ -359,12 +363,12 @@ describe("an undeclared master that is unreachable", () => {
     assert.doesNotMatch(verdict.text, /host-gone/);
   });
   it("only gets a note if nothing but the inventory lists it", () => {
-    const verdict = only(dead(chainParts.slice(0, -1)));
+    const verdict = onlyVerdict(dead(chainParts.slice(0, -1)));
     assert.equal(verdict.says, "told");
     assert.match(verdict.text, /is named in the inventory's \[masters\], \[etcd\].*; it stays as it is$/);
   });
   it("is not retired by host-gone if it turns out to be reachable", () =>
-    assert.equal(only(adopted([]), gone).says, "refused"));
+    assert.equal(onlyVerdict(adopted([]), gone).says, "refused"));
 });
 
 describe("hosts that are not half-retired masters", () => {
@@ -380,30 +384,30 @@ describe("hosts that are not half-retired masters", () => {
         { id: "abc", name, peerURLs: [`https://${at}:2380`], clientURLs: [], started: true, learner: false },
       ],
     }));
-  it("nothing is found in a healthy cluster", () => assert.deepEqual(judgeUndeclared(three, adoption()), []));
+  it("nothing is found in a healthy cluster", () => assert.deepEqual(classifyUndeclared(three, adoption()), []));
   it("a dedicated etcd host is refused as an undeclared member", () => {
     const world = members("etcd-9.example.com", "192.168.55.99");
-    assert.deepEqual(judgeUndeclared(world, adoption()), []);
+    assert.deepEqual(classifyUndeclared(world, adoption()), []);
     assert.match(runUp(world, adoption()).refusals.join(), /^etcd has a member that is not declared: abc \(etcd-9/);
   });
   it("a host that only appears in a file gets a note, and is not removed", () => {
     const world = withFile(three, master(0), "etcdConf", (text) =>
-      swap(text, "ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=old=https://192.168.55.99:2380,"),
+      replaceOrThrow(text, "ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=old=https://192.168.55.99:2380,"),
     );
     assert.match(
-      only(world).text,
+      onlyVerdict(world).text,
       /^old \(192\.168\.55\.99\) .*ETCD_INITIAL_CLUSTER of master-0\.example\.com, and neither etcd/,
     );
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
   it("a host that is being added is refused once it has a Node", () => {
     const added = withText((text) => `${text}\n[new_masters]\n${m3} openshift_ip=${masterAddress(3)}\n`);
-    assert.deepEqual(judgeUndeclared(added, adoption()), []);
+    assert.deepEqual(classifyUndeclared(added, adoption()), []);
     const world = withCluster(added, ({ nodes }) => ({
       nodes: [...nodes, { name: m3, unschedulable: true, ready: true, master: true, address: masterAddress(3) }],
     }));
-    assert.deepEqual(undeclaredToVisit(world, adoption()), {});
-    const verdict = only({
+    assert.deepEqual(undeclaredToProbe(world, adoption()), {});
+    const verdict = onlyVerdict({
       ...world,
       undeclared: { hosts: { [m3]: healthyWorld(4).hosts[m3] ?? assert.fail() }, kept: {} },
     });
@@ -412,29 +416,31 @@ describe("hosts that are not half-retired masters", () => {
   });
   it("an application node that was once a master only gets a note", () => {
     const world = withCluster(
-      withText((text) => swap(text, "[masters]\n", `[masters]\n${m3}\n`)),
+      withText((text) => replaceOrThrow(text, "[masters]\n", `[masters]\n${m3}\n`)),
       ({ nodes }) => ({
         nodes: [...nodes, { name: m3, unschedulable: false, ready: true, master: false, address: masterAddress(3) }],
       }),
     );
-    assert.equal(only(world).says, "told");
+    assert.equal(onlyVerdict(world).says, "told");
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
   it("a pool server that is declared in another role is ignored", () => {
     const line = "    server      spare 192.168.55.31:8443 check\n";
-    const world = withMasterConfig(three, lb0, (text) => `${text}${line}`);
-    assert.deepEqual(judgeUndeclared(world, adoption()), []);
+    const world = withHaproxyConfig(three, lb0, (text) => `${text}${line}`);
+    assert.deepEqual(classifyUndeclared(world, adoption()), []);
   });
 });
 
 describe("identifying an undeclared master", () => {
-  const begun = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
+  const begun = partlyRetired(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
   const refused = (world: World, sentence: RegExp) => {
-    const verdict = judgeUndeclared(seenBy({ ...begun, world }), adoption()).find(({ says }) => says === "refused");
+    const verdict = classifyUndeclared(asFirstRun({ ...begun, world }), adoption()).find(
+      ({ says }) => says === "refused",
+    );
     assert.match(verdict?.text ?? "nothing is refused", sentence);
     const who = verdict?.undeclared.name ?? "";
-    assert.ok(!(who in halfRetiredHosts(seenBy({ ...begun, world }), adoption())));
-    assert.ok(!(who in undeclaredToVisit(seenBy({ ...begun, world }), adoption())), "nobody connects there");
+    assert.ok(!(who in halfRetiredHosts(asFirstRun({ ...begun, world }), adoption())));
+    assert.ok(!(who in undeclaredToProbe(asFirstRun({ ...begun, world }), adoption())), "nobody connects there");
   };
   const nodes = (edit: (node: { name: string; address?: string }) => object) =>
     withCluster(begun.world, ({ nodes: all }) => ({
@@ -447,16 +453,16 @@ describe("identifying an undeclared master", () => {
 
   it("one name with two addresses is refused", () =>
     refused(
-      withText((text) => swap(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9\n`)),
+      withText((text) => replaceOrThrow(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9\n`)),
       /one name has several addresses \(192\.168\.55\.21 in the Nodes; 10\.9\.9\.9 in the inventory's \[masters\], \[etcd\]\)/,
     ));
   it("openshift_ip takes precedence over ansible_host", () =>
     assert.deepEqual(
       halfRetiredHosts(
-        seenBy({
+        asFirstRun({
           ...begun,
           world: withText((text) =>
-            swap(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9 openshift_ip=${masterAddress(3)}\n`),
+            replaceOrThrow(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9 openshift_ip=${masterAddress(3)}\n`),
           ),
         }),
         adoption(),
@@ -485,7 +491,7 @@ describe("identifying an undeclared master", () => {
   });
   it("a Node with a declared master's address is attributed to that master", () =>
     assert.deepEqual(
-      halfRetiredHosts(seenBy({ ...begun, world: nodes(() => ({ address: masterAddress(0) })) }), adoption())[m3],
+      halfRetiredHosts(asFirstRun({ ...begun, world: nodes(() => ({ address: masterAddress(0) })) }), adoption())[m3],
       m3,
     ));
   for (const address of [
@@ -507,7 +513,7 @@ describe("identifying an undeclared master", () => {
     const change = adoption();
     const bastion = { host: masterAddress(3), user: "ops" };
     const settings = { ...change.settings, ssh: { ...change.settings.ssh, bastion } };
-    const [verdict] = judgeUndeclared(seenBy(begun), { ...change, settings });
+    const [verdict] = classifyUndeclared(asFirstRun(begun), { ...change, settings });
     assert.match(verdict?.text ?? "", /192\.168\.55\.21 is declared, as no master, with its name or address/);
   });
   it("an invalid host name is refused", () =>
@@ -516,9 +522,10 @@ describe("identifying an undeclared master", () => {
       /that is no host name as of RFC 1123/,
     ));
   it("control characters in a name are escaped", () => {
-    const verdict = judgeUndeclared(seenBy({ ...begun, world: nodes(() => ({ name: "a\x1b[2J" })) }), adoption()).find(
-      ({ says }) => says === "refused",
-    );
+    const verdict = classifyUndeclared(
+      asFirstRun({ ...begun, world: nodes(() => ({ name: "a\x1b[2J" })) }),
+      adoption(),
+    ).find(({ says }) => says === "refused");
     assert.ok(verdict?.text.includes("a\\x1b[2j"), verdict?.text);
   });
 });
@@ -526,8 +533,8 @@ describe("identifying an undeclared master", () => {
 describe("a later run with an undeclared master", () => {
   const before = stayingAs(changeWithout(3, []), "master");
   it("explains how to finish a retirement that the state does not know, and does not finish it itself", () => {
-    const { world } = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods"]);
-    const { notes, refusals } = judge(seenBy({ world, kept: {} }), adoption(), before);
+    const { world } = partlyRetired(["Controllers", pool0, pool1, "NodeDrain", "StaticPods"]);
+    const { notes, refusals } = judge(asFirstRun({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>
         /^master-3\.example\.com \(192\.168\.55\.21\) is a master, in etcd .*neither the configuration nor this state knows it.*`pulumi destroy` forgets/.test(
@@ -539,7 +546,7 @@ describe("a later run with an undeclared master", () => {
     assert.match(refusals.join(), /^etcd has a member that is not declared: ed4f0efd277d7599/);
   });
   it("adds no such note for a master that the state knows", () => {
-    const { world } = after4([pool0]);
+    const { world } = partlyRetired([pool0]);
     const { notes } = judge(world, { ...retirement }, { ...before, [m3]: masterAddress(3) });
     assert.ok(!notes.some((note) => note.includes("neither the configuration")));
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { readInventory } from "../../../../providers/formats/inventory/file.ts";
-import { inventoryDifference, proveEdit } from "../../../../providers/formats/inventory/model/compare.ts";
+import { inventoryDifference, verifyInventoryEdit } from "../../../../providers/formats/inventory/model/compare.ts";
 import { resolveInventory } from "../../../../providers/formats/inventory/model/resolve.ts";
 import { mergedVariables } from "../read.ts";
 
@@ -25,7 +25,7 @@ const leaving = new Set(["m1"]);
 describe("the verification of an edit", () => {
   it("passes when only the leaving host is gone", () => {
     assert.equal(inventoryDifference(resolveIni(before), resolveIni(good), { leaving }), undefined);
-    assert.doesNotThrow(() => proveEdit(resolveIni(before), resolveIni(good), { leaving }));
+    assert.doesNotThrow(() => verifyInventoryEdit(resolveIni(before), resolveIni(good), { leaving }));
   });
 
   it("fails if an overridden mapping is lost, because hash_behaviour = merge would have merged it", () => {
@@ -70,7 +70,7 @@ describe("the verification of an edit", () => {
       assert.notEqual(after, good);
       assert.equal(inventoryDifference(resolveIni(before), resolveIni(after), { leaving }), sentence);
       assert.throws(
-        () => proveEdit(resolveIni(before), resolveIni(after), { leaving }),
+        () => verifyInventoryEdit(resolveIni(before), resolveIni(after), { leaving }),
         (error: Error) => {
           assert.equal(
             error.message,

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { takeArchive } from "../providers/backup/apply-archive.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { startSshd } from "../tests/remote/sshd.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
 
 const minRatio = 0.6;
 /** The limit for memory use, in MiB above the idle process. */

@@ -2,7 +2,7 @@
  * `npm run bench:decommission [-- <rounds> [<masters>] [--leads <what>] [--data <MB>] [--programs <folder>] [--alone]]`
  *
  * Run it as root on a machine that can start the lab. It retires the last of four masters with a careful script
- * (by-hand-careful.ts) and with `pulumi up` in every round, and once with a quick script (by-hand.ts). Each retirement
+ * (manual-careful.ts) and with `pulumi up` in every round, and once with a quick script (manual-quick.ts). Each retirement
  * gets a new lab and the same client load. It also times `doctor`, and a second retirement right after the first.
  *
  * - `--leads`: what the leaving master is the leader of: `controllers` (the default), `etcd`, `both` or `nothing`.
@@ -35,19 +35,19 @@ import { giveLeasesTo } from "../tests/lab/control-plane.ts";
 import {
   type PulumiRun,
   TestStack,
-  labEtcdctl,
   assertSucceeded,
+  labEtcdctl,
   makeLeader,
   memberIdsOn,
   restartEtcd,
   runScriptOn,
 } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/command.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
 import { type SecondsSpent, secondsSpentIn } from "../tools/seconds-spent.ts";
-import { carefulSteps } from "./by-hand-careful.ts";
-import { type ManualSteps, firstMaster, quickSteps, vendorSteps } from "./by-hand.ts";
 import { createEmptyStack } from "./empty-stack.ts";
+import { carefulSteps } from "./manual-careful.ts";
+import { type ManualSteps, firstMaster, quickSteps, vendorSteps } from "./manual-quick.ts";
 
 /** The number of concurrent clients that fill the lab's etcd with data. */
 const clients = 32;

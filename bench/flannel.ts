@@ -14,8 +14,8 @@ import { Session } from "../providers/engine/lifecycle/session.ts";
 import { checkSettings } from "../providers/formats/settings.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
-import { main, showProgress } from "../tools/say.ts";
-import { fakeNodeAddresses, startFakeSshHosts } from "./played-hosts.ts";
+import { main, showProgress } from "../tools/progress.ts";
+import { fakeNodeAddresses, startFakeSshHosts } from "./fake-hosts.ts";
 
 const maxRatio = 1.5;
 const count = Number(process.argv[2] ?? 200);

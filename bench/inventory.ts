@@ -12,7 +12,7 @@ import { editInventory } from "../providers/formats/inventory/edit.ts";
 import { largeInventory, largeYamlInventory } from "../tests/formats/inventory/large.ts";
 import { dropFromInventory } from "../tests/formats/inventory/one-file.ts";
 import { readWithAnsible, withoutAnsible } from "../tests/resources/ansible-inventory/ansible.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
 
 const maxMilliseconds = 100;
 

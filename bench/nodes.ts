@@ -21,8 +21,8 @@ import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/command.ts";
-import { main, showProgress } from "../tools/say.ts";
-import { type FakeSshHosts, fakeMachineId, fakeNodeAddresses, startFakeSshHosts } from "./played-hosts.ts";
+import { main, showProgress } from "../tools/progress.ts";
+import { type FakeSshHosts, fakeMachineId, fakeNodeAddresses, startFakeSshHosts } from "./fake-hosts.ts";
 
 const maxAddedSeconds = 12;
 /** Heartbeats are infrequent, because the lab's API competes with Pulumi for CPU time. */

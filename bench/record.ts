@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { formatDuration } from "../providers/formats/text/duration.ts";
 import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
 import { nightlyRun } from "../tests/commands/sealed-run.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
 
 const cli = join(import.meta.dirname, "../commands/cli.ts");
 

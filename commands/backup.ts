@@ -17,7 +17,7 @@ import { changeBasis, retirementChain } from "../providers/resources/chain.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
-import { showProgress, withProgress } from "../tools/say.ts";
+import { showProgress, withProgress } from "../tools/progress.ts";
 import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 

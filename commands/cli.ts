@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** The entry point of `openshift-masters <command>`. It runs our own commands, and passes all others to pulumi. */
 import { packageVersion } from "../providers/remote/record/origin.ts";
-import { main } from "../tools/say.ts";
+import { main } from "../tools/progress.ts";
 import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withManualLine } from "./help.ts";
 import { enterFolder } from "./project.ts";
-import { takeOption, commandIndex, wantsHelp } from "./pulumi-words.ts";
+import { takeOption, commandIndex, wantsHelp } from "./pulumi-args.ts";
 
 type SubcommandRun = (args: readonly string[]) => Promise<number>;
 

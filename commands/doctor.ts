@@ -15,7 +15,7 @@ import { addressesOf } from "../providers/formats/roles.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
-import { withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/progress.ts";
 import {
   type DocumentFormat,
   chosenFormat,

@@ -10,7 +10,7 @@ import { declaredHosts } from "../providers/formats/settings.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
-import { showProgress } from "../tools/say.ts";
+import { showProgress } from "../tools/progress.ts";
 import {
   type DocumentFormat,
   chosenFormat,

@@ -5,7 +5,7 @@ import { ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
-import { stackArgs, takeOption } from "./pulumi-words.ts";
+import { stackArgs, takeOption } from "./pulumi-args.ts";
 
 /** Points each of our resources in an exported state at the package, and leaves everything else unchanged. */
 export function migratedState(text: string): { text: string; changed: number } {

@@ -8,7 +8,7 @@ import { type PlanDocument, planSchema } from "../providers/engine/pages/documen
 import { ownCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
-import { withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/progress.ts";
 import { readPlanFile, withPlanFile } from "./approved.ts";
 import {
   flagOption,

@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { queryPulumi, pulumiProgram } from "../tools/engine.ts";
-import { main } from "../tools/say.ts";
+import { main } from "../tools/progress.ts";
 import { type CommandName, helpOf, pulumiCommandHelp, withManualLine } from "./help.ts";
 import { workingFolder } from "./project.ts";
-import { argsFromCommand, withDefaultOptions, stackArgs, wantsHelp, needsHistoryMessage } from "./pulumi-words.ts";
+import { argsFromCommand, withDefaultOptions, stackArgs, wantsHelp, needsHistoryMessage } from "./pulumi-args.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {

@@ -15,7 +15,7 @@ import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { queryPulumi } from "../tools/engine.ts";
-import { withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/progress.ts";
 import {
   type DocumentFormat,
   chosenFormat,

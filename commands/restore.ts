@@ -21,7 +21,7 @@ import { lockAll } from "../providers/remote/lock/take-lock.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
-import { withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/progress.ts";
 import {
   promptToConfirm,
   flagOption,

@@ -16,8 +16,8 @@ import {
   setupParts,
   withResumeHint,
 } from "../tools/first-run.ts";
-import { cacheFolder, requireMachine } from "../tools/needs.ts";
-import { showProgress, withProgress } from "../tools/say.ts";
+import { showProgress, withProgress } from "../tools/progress.ts";
+import { cacheFolder, requireMachine } from "../tools/requirements.ts";
 import { buildOutputs, everyHost, hostImage, hostPairs } from "./cluster.ts";
 import { kubernetes, makeKubernetes } from "./kubernetes.ts";
 import { type EtcdVersion, buildPrograms, hasPrograms } from "./programs.ts";

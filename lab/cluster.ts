@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { cacheFolder } from "../tools/needs.ts";
+import { cacheFolder } from "../tools/requirements.ts";
 import { type Shape, etcdHostsFor } from "./shapes.ts";
 
 export const domain = "example.com";

@@ -5,9 +5,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { condaTool, installFromConda } from "../tools/conda.ts";
-import { firstThatWorks } from "../tools/first-way.ts";
+import { firstThatWorks } from "../tools/fallback.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { cacheFolder, MissingRequirement } from "../tools/needs.ts";
+import { cacheFolder, MissingRequirement } from "../tools/requirements.ts";
 
 const modules = { "3.2.32": "etcd32", "3.3.25": "etcd33" } as const;
 /** This generated codec panics when built with a current Go. Without the file, the codec uses reflection. */

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/command.ts";
-import { withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/progress.ts";
 import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { labKubectl, waitHealthy } from "./health.ts";
 import { containerName, podman, removeHosts, saveEtcd, startHosts, writeTrees } from "./hosts.ts";

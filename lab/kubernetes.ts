@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { Failed } from "../tools/command.ts";
 import { type CondaPackage, condaTool, installFromConda } from "../tools/conda.ts";
 import { downloadRelease } from "../tools/download.ts";
+import { firstThatWorks } from "../tools/fallback.ts";
 import { setupParts } from "../tools/first-run.ts";
-import { firstThatWorks } from "../tools/first-way.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { cacheFolder } from "../tools/needs.ts";
-import { withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/progress.ts";
+import { cacheFolder } from "../tools/requirements.ts";
 
 const kubernetesPrograms = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"];
 const version = "1.24.17";

@@ -9,7 +9,7 @@ import { delimiter, join } from "node:path";
 import { parseArgs } from "node:util";
 import { Failed } from "../tools/command.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
-import { main, showProgress, withProgress } from "../tools/say.ts";
+import { main, showProgress, withProgress } from "../tools/progress.ts";
 import { buildLab } from "./build.ts";
 import {
   type LabHosts,
@@ -24,11 +24,11 @@ import {
 import { writeDrillPrograms } from "./drill-programs.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { initialStateFolder, makeInitialState } from "./golden.ts";
-import { isHealthy, checkLabHealth, waitHealthy } from "./health.ts";
+import { checkLabHealth, isHealthy, waitHealthy } from "./health.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
+import { takeLab, useLab } from "./lab-lock.ts";
 import { loseMachine, newMachineFor } from "./new-machine.ts";
 import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
-import { takeLab, useLab } from "./one-user.ts";
 import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
 import { labShapes, parseShapes } from "./shapes.ts";

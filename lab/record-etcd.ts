@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatMemberId, parseMembers } from "../providers/formats/etcd/etcdctl-output.ts";
 import { Failed } from "../tools/command.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
 import { isOldEtcd, oldEtcd } from "./etcd32.ts";
 import { type EtcdctlRecording, LoopbackEtcd, type MemberName } from "./loopback-etcd.ts";
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { formatDuration } from "../providers/formats/text/duration.ts";
 import { Failed, runCommand } from "../tools/command.ts";
-import { MissingRequirement } from "../tools/needs.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
+import { MissingRequirement } from "../tools/requirements.ts";
 import { hostScripts } from "./host-scripts.ts";
 
 /** The shellcheck warnings that do not apply to generated scripts, each with the reason. */

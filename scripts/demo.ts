@@ -1,6 +1,6 @@
 /** `npm run demo` uses the lab if this machine can run it. Otherwise, or with `--simulate`, it simulates the cluster. */
 import { Failed } from "../tools/command.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/progress.ts";
 import { whyLabCannotRun } from "./demo/lab-support.ts";
 
 await main(async () => {

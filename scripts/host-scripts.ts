@@ -1,15 +1,15 @@
 /** Every script that the program generates for hosts, with sample values, to be checked by shellcheck, dash and bash. */
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
-import { cleanUpScript, linksScript, statFilesScript, restoreScript } from "../providers/backup/restore/script.ts";
+import { cleanUpScript, linksScript, restoreScript, statFilesScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import { pdbProbe } from "../providers/cluster/api/disruption-budgets.ts";
 import { deletePodsScript, evictScript } from "../providers/cluster/api/drain-script.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
-import { removeEndpointScript, deleteLeaseScript } from "../providers/cluster/api/endpoint-scripts.ts";
+import { deleteLeaseScript, removeEndpointScript } from "../providers/cluster/api/endpoint-scripts.ts";
 import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
-import { verificationProbe } from "../providers/cluster/api/progress.ts";
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
 import { serverProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
+import { verificationProbe } from "../providers/cluster/api/verification.ts";
 import {
   masterArchiveContent,
   prepareArchiveScript,
@@ -17,9 +17,9 @@ import {
 } from "../providers/cluster/archive/script.ts";
 import {
   discardBackupScript,
+  finalizeBackupScript,
   listBackupsScript,
   removeBackupsScript,
-  finalizeBackupScript,
   verifyBackupScript,
 } from "../providers/cluster/archive/shell.ts";
 import { destroyFilesScript } from "../providers/cluster/credentials/destroy-script.ts";
@@ -34,11 +34,11 @@ import {
   apiStartScript,
   etcdStartScript,
   memoryUsedScript,
-  writeHostsFileScript,
   programVersionScript,
   publishedCasScript,
   snapshotRestoreScript,
   unpackScript,
+  writeHostsFileScript,
 } from "../providers/cluster/drill/boot-scripts.ts";
 import { objectsProbe } from "../providers/cluster/drill/objects.ts";
 import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
@@ -52,9 +52,9 @@ import { flannelRestartScript } from "../providers/cluster/flannel-restart.ts";
 import { balancerProbe } from "../providers/cluster/haproxy/probe.ts";
 import {
   drainScript,
-  verifyBalancerScript,
   reloadScript,
   runtimeCommandsScript,
+  verifyBalancerScript,
 } from "../providers/cluster/haproxy/scripts.ts";
 import {
   hostCertificatesProbe,
@@ -62,7 +62,7 @@ import {
   secretCertificatesProbe,
 } from "../providers/cluster/host/certificates.ts";
 import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
-import { newestCopiesProbe, keptTextsProbe } from "../providers/cluster/host/kept-copies.ts";
+import { keptTextsProbe, newestCopiesProbe } from "../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
 import { identityProbe } from "../providers/cluster/host/probe.ts";
 import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
@@ -73,12 +73,12 @@ import { variableFilesProbe } from "../providers/cluster/inventory/variables/fil
 import { clusterLeftoversScript } from "../providers/cluster/leftovers/cluster.ts";
 import { hostLeftoversScript } from "../providers/cluster/leftovers/host-files.ts";
 import {
-  packCaShell,
   installEtcdCaShell,
   installFolderShell,
   installSerialShell,
+  packCaShell,
 } from "../providers/cluster/master/ca-transfer.ts";
-import { backOffsScript, apiLogTailScript } from "../providers/cluster/master/crash-log.ts";
+import { apiLogTailScript, backOffsScript } from "../providers/cluster/master/crash-log.ts";
 import { firstStartCommands, firstStartScript } from "../providers/cluster/master/first-start.ts";
 import { digestsProbe, nodeImagesProbe } from "../providers/cluster/master/images.ts";
 import { prerequisitesProbe } from "../providers/cluster/master/prerequisites.ts";

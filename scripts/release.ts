@@ -6,7 +6,7 @@ import { removeLab } from "../lab/lab.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { runCommand } from "../tools/command.ts";
-import { main, withProgress } from "../tools/say.ts";
+import { main, withProgress } from "../tools/progress.ts";
 
 const root = join(import.meta.dirname, "..");
 const git = (...args: readonly string[]): Promise<string> => runCommand("git", ["-C", root, ...args]);

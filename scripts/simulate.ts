@@ -6,7 +6,7 @@ import { parseArgs } from "node:util";
 import { describeFinding, searchStories, storyOfSeed } from "../simulator/search/search.ts";
 import { playStory } from "../simulator/search/story.ts";
 import { Failed } from "../tools/command.ts";
-import { main } from "../tools/say.ts";
+import { main } from "../tools/progress.ts";
 
 const usage = "usage: npm run simulate -- [--from SEED] [--seconds N] | --seed SEED";
 

@@ -1,8 +1,8 @@
 /** `npm test [-- PATH… | TITLE] [--watch]` runs the tests that need only Node and a shell. */
 import { parseArgs } from "node:util";
 import { Failed } from "../tools/command.ts";
-import { compiledModules } from "../tools/needs.ts";
-import { main } from "../tools/say.ts";
+import { main } from "../tools/progress.ts";
+import { compiledModules } from "../tools/requirements.ts";
 import { runQuickTests, watchQuickTests } from "./testing/run-quick.ts";
 import { selectQuickTests } from "./testing/selection.ts";
 

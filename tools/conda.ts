@@ -1,10 +1,10 @@
 /** Installs prebuilt programs from conda-forge, if this machine has conda. Each package is pinned by its hash. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { runExclusively } from "./alone.ts";
 import { Failed, runCommand } from "./command.ts";
-import { cacheFolder, hasGo } from "./needs.ts";
-import { withProgress } from "./say.ts";
+import { withProgress } from "./progress.ts";
+import { cacheFolder, hasGo } from "./requirements.ts";
+import { runExclusively } from "./run-exclusively.ts";
 
 export interface CondaPackage {
   name: string;

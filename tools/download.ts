@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { runExclusively } from "./alone.ts";
 import { Failed, runCommand, stopSignal } from "./command.ts";
-import { cacheFolder, hasGo } from "./needs.ts";
+import { cacheFolder, hasGo } from "./requirements.ts";
+import { runExclusively } from "./run-exclusively.ts";
 
 export interface ReleaseArchive {
   /** The URL of a `.tar.gz` file. */

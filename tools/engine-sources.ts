@@ -15,7 +15,7 @@ import { isCheckout } from "../providers/formats/text/own-command.ts";
 import { Failed, runCommand, runTogether } from "./command.ts";
 import { requireReachable } from "./download.ts";
 import { goBuild } from "./go-build.ts";
-import { cacheFolder, hasGo } from "./needs.ts";
+import { cacheFolder, hasGo } from "./requirements.ts";
 
 // Ways to get the Pulumi engine if it is not on PATH. Each returns a folder with `pulumi` and its Node language host,
 // or throws `Failed` or `MissingRequirement`.

@@ -11,12 +11,12 @@ import {
   buildEngine,
   cachedEngine,
   downloadEngine,
-  manualInstallHelp,
   isExecutable,
+  manualInstallHelp,
   sdkFolder,
 } from "./engine-sources.ts";
-import { MissingRequirement, compiledModules, isVersionAtLeast } from "./needs.ts";
-import { showProgress, withProgress } from "./say.ts";
+import { showProgress, withProgress } from "./progress.ts";
+import { MissingRequirement, compiledModules, isVersionAtLeast } from "./requirements.ts";
 
 /** The range of versions that is accepted on PATH. Older versions have bugs in `refresh --run-program`. */
 const OLDEST = "3.231.0";

@@ -1,6 +1,6 @@
 /** Announces what a first run has to build, with the time and disk space needed, and how to resume after a failure. */
 import { Failed } from "./command.ts";
-import { cacheFolder } from "./needs.ts";
+import { cacheFolder } from "./requirements.ts";
 
 interface SetupCost {
   minutes: number;

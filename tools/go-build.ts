@@ -1,9 +1,9 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { runExclusively } from "./alone.ts";
 import { runCommand } from "./command.ts";
-import { OLDEST_GO, cacheFolder, requireMachine } from "./needs.ts";
-import { withProgress } from "./say.ts";
+import { withProgress } from "./progress.ts";
+import { OLDEST_GO, cacheFolder, requireMachine } from "./requirements.ts";
+import { runExclusively } from "./run-exclusively.ts";
 
 export interface GoProgram {
   /** The file name of the program. */

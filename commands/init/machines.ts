@@ -5,9 +5,9 @@ import { isHostName } from "../../providers/formats/settings.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { hopsOf } from "../../providers/remote/ssh/route.ts";
+import type { RoutedHost } from "./collect-addresses.ts";
 import type { HostLine } from "./files.ts";
 import { type InventoryHost, kindsToDeclare } from "./hosts.ts";
-import type { RoutedHost } from "./look.ts";
 
 /** Two names are the same machine if SSH reaches the same address and port by the same route. */
 function machineKey({ route, ssh, logIn }: RoutedHost): string {

@@ -10,12 +10,12 @@ import { escapeControls, truncatedList } from "../../providers/formats/text/quot
 import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
-import { withProgress } from "../../tools/say.ts";
+import { withProgress } from "../../tools/progress.ts";
 import { settingsFromConfig } from "../stack-settings.ts";
+import { collectHostAddresses, findRoutes } from "./collect-addresses.ts";
 import { type ProjectSetup, configText, portablePath } from "./files.ts";
 import { confirmedKeys } from "./host-keys.ts";
 import { type InventoryHost, hostsOfInventory, scaleUpNotes } from "./hosts.ts";
-import { findRoutes, collectHostAddresses } from "./look.ts";
 import { mergeAliases, renamingNotes, requireDeclarableNames } from "./machines.ts";
 import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
 

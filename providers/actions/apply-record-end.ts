@@ -1,7 +1,7 @@
 /** Records on the masters that operations have finished. */
 import { maxFinishedLines } from "../cluster/master/probe.ts";
 import { masterPaths } from "../cluster/paths.ts";
-import { finishedLines } from "../engine/ledger/ends.ts";
+import { finishedLines } from "../engine/ledger/finished-operations.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";

@@ -1,8 +1,8 @@
 /** Collects optional facts through a remaining master: PDBs, SDN pods, capacity, egress IPs and Node heartbeats. */
-import { type PdbFacts, parsePdbFacts, pdbProbe, maxPdbOutputBytes } from "../cluster/api/disruption-budgets.ts";
+import { type PdbFacts, maxPdbOutputBytes, parsePdbFacts, pdbProbe } from "../cluster/api/disruption-budgets.ts";
 import type { ClusterNode } from "../cluster/api/facts.ts";
-import { type VerificationFacts, parseVerificationFacts, verificationProbe } from "../cluster/api/progress.ts";
 import { usesOpenShiftSdn } from "../cluster/api/sdn.ts";
+import { type VerificationFacts, parseVerificationFacts, verificationProbe } from "../cluster/api/verification.ts";
 import { type FactSource, masterToQuery } from "../engine/lifecycle/fact-access.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { queryOutput } from "../engine/lifecycle/step-context.ts";

@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { type LabHosts, qualifiedName, workFolder } from "../../lab/cluster.ts";
 import { labKubectl } from "../../lab/health.ts";
 import { containerName, podman } from "../../lab/hosts.ts";
-import { labEnvironment, startLab as labUp } from "../../lab/lab.ts";
+import { labEnvironment, startLab } from "../../lab/lab.ts";
 import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { ownCommand } from "../../providers/formats/text/own-command.ts";
@@ -13,7 +13,7 @@ import { Failed } from "../../tools/command.ts";
 import { withResumeHint } from "../../tools/first-run.ts";
 import { demoSummary, patchBetween } from "../summary.ts";
 import { type MasterMentions, comparisonTable, mastersByPlace } from "./comparison.ts";
-import { PlanProgress } from "./passing.ts";
+import { PlanProgress } from "./plan-progress.ts";
 import { type ProgramRun, runProgram, displayCommand } from "./program.ts";
 import {
   extractDiagnostics,
@@ -98,7 +98,7 @@ ${displayCommand(["preview"])}
 `;
 
 export async function runLabDemo(): Promise<number> {
-  const hosts = await labUp({ masters: 4, etcd: "3.2" }).catch((error: unknown) => {
+  const hosts = await startLab({ masters: 4, etcd: "3.2" }).catch((error: unknown) => {
     throw withResumeHint(error);
   });
   const env = await labEnvironment();

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { text } from "node:stream/consumers";
-import { withDefaultOptions } from "../../commands/pulumi-words.ts";
+import { withDefaultOptions } from "../../commands/pulumi-args.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { ownCommand, programRoot } from "../../providers/formats/text/own-command.ts";

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { cacheFolder } from "../../tools/needs.ts";
+import { cacheFolder } from "../../tools/requirements.ts";
 
 const durationsFile = join(cacheFolder(), "test-times.json");
 

@@ -7,7 +7,7 @@ import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { groupBy, sumOf } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { showProgress } from "../../tools/say.ts";
+import { showProgress } from "../../tools/progress.ts";
 import { formatSlowest } from "./durations.ts";
 import { createPlainPath } from "./plain-path.ts";
 import type { TestSelection } from "./selection.ts";
@@ -66,7 +66,7 @@ const estimateWork = (files: readonly string[]): number =>
 /** On other systems, skips the tests that run host scripts, because those scripts need GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {
   if (process.platform === "linux") return files;
-  const runsScripts = /node:child_process|\/(?:fake-host|local-host|fake-etcd|needs|command)\.ts/;
+  const runsScripts = /node:child_process|\/(?:fake-host|local-host|fake-etcd|requirements|command)\.ts/;
   const portable = files.filter((file) => !runsScripts.test(readFileSync(file, "utf8")));
   showProgress(`skipping ${files.length - portable.length} files that run shell scripts for Linux`);
   return portable;

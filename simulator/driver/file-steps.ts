@@ -5,16 +5,16 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
-import type { ClusterVerification } from "../../providers/engine/pages/end-page.ts";
-import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
+import type { ClusterVerification } from "../../providers/engine/pages/summary-page.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
 import type { Archive } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";
-import { credentialFactsOn, sshTimeoutMessage, reachableAt } from "./probes.ts";
+import { credentialFactsOn, reachableAt, sshTimeoutMessage } from "./probes.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
 function backUpHost(scope: StepScope, host: string, kind: BackupKind, set = scope.context.session.set): BackupRecord {

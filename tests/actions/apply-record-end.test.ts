@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 import { recordEndScript } from "../../providers/actions/apply-record-end.ts";
-import { finishedLines } from "../../providers/engine/ledger/ends.ts";
+import { finishedLines } from "../../providers/engine/ledger/finished-operations.ts";
 
 const root = mkdtempSync(join(tmpdir(), "apply-end-"));
 after(() => rmSync(root, { recursive: true, force: true }));

@@ -22,7 +22,6 @@ import { dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { type ArchiveOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
-import { readEncryption } from "../../providers/remote/machine/encryption.ts";
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { plainTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";
@@ -30,6 +29,7 @@ import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { readEncryption } from "../../providers/remote/machine/encryption.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import {
   archiveKey,

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseApprovedOption, upApproved } from "../../commands/approved.ts";
-import { doctorOptions as doctorOrder } from "../../commands/doctor.ts";
+import { doctorOptions } from "../../commands/doctor.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { planVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
@@ -24,8 +24,8 @@ test("parses the format, the output file and the stack", () => {
     configFile: undefined,
   });
   assert.throws(() => planOptions(split("--html --json")), /one form at a time\nusage: /);
-  assert.equal(doctorOrder(split("--json")).form, "json");
-  assert.throws(() => doctorOrder(["--yes"]), /usage: .*doctor/);
+  assert.equal(doctorOptions(split("--json")).form, "json");
+  assert.throws(() => doctorOptions(["--yes"]), /usage: .*doctor/);
 });
 
 test("--approved is removed from pulumi's arguments, and requires a preview", () => {

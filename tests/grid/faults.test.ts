@@ -15,14 +15,14 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { labHosts } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
-import { startWriter, describeWrites } from "../../lab/writer.ts";
+import { describeWrites, startWriter } from "../../lab/writer.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 import { etcdOfApi } from "../lab/control-plane.ts";
-import { TestStack, labEtcdctl, eventually, makeLeader, runScriptOn } from "../lab/stack.ts";
-import { FaultSchedule, rareSteps, faultedSteps } from "./blows.ts";
+import { TestStack, eventually, labEtcdctl, makeLeader, runScriptOn } from "../lab/stack.ts";
 import { duplicatesBetween, effectsOn, watchControllers, watchQuorum } from "./effects.ts";
 import { type FaultRow, faultSummary, readFaultRecord, writeFaultRecord } from "./fault-record.ts";
-import { type TriggeredFault, type WatchedRun, parseTriggeredFaults } from "./observed.ts";
+import { FaultSchedule, faultedSteps, rareSteps } from "./fault-schedule.ts";
+import { type TriggeredFault, type WatchedRun, parseTriggeredFaults } from "./triggered-faults.ts";
 
 const recordFile = join(import.meta.dirname, "faults.json");
 /** After this many minutes, no more faults are injected, and the rest are reported as `unmet`. */

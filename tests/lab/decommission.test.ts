@@ -15,7 +15,7 @@ import { resetLab } from "../../lab/lab.ts";
 import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { type WriteResult, startWriter, describeWrites } from "../../lab/writer.ts";
+import { type WriteResult, describeWrites, startWriter } from "../../lab/writer.ts";
 import { removeEndpointScript } from "../../providers/cluster/api/endpoint-scripts.ts";
 import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
@@ -28,16 +28,16 @@ import { ObservedEffects } from "./effects.ts";
 import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
 import { assertReturnWithDegradedMaster, diagnosisOf } from "./health.ts";
 import { assertLabIsIsolated } from "./isolation.ts";
-import { secondRetirementTests } from "./next-year.ts";
 import { assertHalfRetirementIsReversed } from "./reversal.ts";
+import { secondRetirementTests } from "./second-retirement.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
   type PulumiRun,
   TestStack,
-  labEtcdctl,
   assertSucceeded,
   eventually,
   fingerprintOf,
+  labEtcdctl,
   makeLeader,
   memberIdsOn,
   onlyWithAll,

@@ -12,7 +12,7 @@ import { type DrillReport, drillSchema } from "../../providers/backup/drill/repo
 import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
 import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
-import { flipByteIn, newCaShell, repackBackup, updateManifest } from "../backup/drill/spoil.ts";
+import { flipByteIn, newCaShell, repackBackup, updateManifest } from "../backup/drill/corrupt.ts";
 import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
 import {
   TestStack,

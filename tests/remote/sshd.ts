@@ -5,7 +5,7 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../../lab/ports.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
-import { cacheFolder } from "../../tools/needs.ts";
+import { cacheFolder } from "../../tools/requirements.ts";
 
 /** The user who runs the tests, and who logs in with `clientKey`. */
 export const testUser = userInfo().username;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { suite, test } from "node:test";
 import { type MasterMentions, comparisonTable, mastersByPlace } from "../../scripts/demo/comparison.ts";
-import { PlanProgress } from "../../scripts/demo/passing.ts";
+import { PlanProgress } from "../../scripts/demo/plan-progress.ts";
 import {
   countPendingResources,
   parseInterruption,

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { faultKinds, parseFaults, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
-import { FaultSchedule, parseFaultPoint, stepFaults, faultedSteps } from "../grid/blows.ts";
 import { duplicatesBetween } from "../grid/effects.ts";
 import { type FaultRecord, faultSummary, readFaultRecord, writeFaultRecord } from "../grid/fault-record.ts";
-import { type WatchedRun, parseTriggeredFaults } from "../grid/observed.ts";
+import { FaultSchedule, faultedSteps, parseFaultPoint, stepFaults } from "../grid/fault-schedule.ts";
+import { type WatchedRun, parseTriggeredFaults } from "../grid/triggered-faults.ts";
 
 describe("the fault schedule", () => {
   it("injects every kind in each of its phases once per step, starting with faults that leave the step undone", () => {

@@ -100,7 +100,7 @@ suite("layers", () => {
     [drain, "../../checks/drain.ts"],
     [drain, "../static-pods/resource.ts", /another resource/],
     [drain, "../chain.ts", /another resource, or from the chain/],
-    [drain, "../../../tools/say.ts", /resources\/ must not import from \.\./],
+    [drain, "../../../tools/progress.ts", /resources\/ must not import from \.\./],
     ["providers/resources/chain.ts", "./static-pods/resource.ts"],
     ["providers/checks/drain.ts", "../resources/node-drain/plan.ts", /checks\/ must not import from resources/],
     ["providers/engine/lifecycle/session.ts", "../../actions/ssh-driver.ts", /engine\/ must not import from actions/],
@@ -126,7 +126,11 @@ suite("layers", () => {
 test("only providers/remote/ssh/ may import the SSH library", async () => {
   const text = `import { Client } from "ssh2";\nexport const a = new Client();\n`;
   const rule = /^no-restricted-imports: .*only providers\/remote\/ssh\/ speaks SSH/;
-  for (const file of ["tools/say.ts", "providers/remote/lock/take-lock.ts", "providers/resources/node-drain/apply.ts"])
+  for (const file of [
+    "tools/progress.ts",
+    "providers/remote/lock/take-lock.ts",
+    "providers/resources/node-drain/apply.ts",
+  ])
     assert.ok((await lintFindings(file, text)).some((message) => rule.test(message)));
   assert.deepEqual(await lintFindings("providers/remote/ssh/connect.ts", text), []);
 });
@@ -151,7 +155,7 @@ test("only one file may use private parts of a library", async () => {
 
 test("typed rules are enabled for every TypeScript file", async () => {
   const typed = new ESLint({ cwd: root });
-  for (const file of ["providers/formats/text/quote.ts", "tools/say.ts", "tests/scripts/lint.test.ts"]) {
+  for (const file of ["providers/formats/text/quote.ts", "tools/progress.ts", "tests/scripts/lint.test.ts"]) {
     const { rules, languageOptions } = (await typed.calculateConfigForFile(file)) as {
       rules: Record<string, [severity: number]>;
       languageOptions: { parserOptions: { projectService: unknown } };

@@ -17,7 +17,7 @@ import { appPod, nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFormat2 } from "../../simulator/released-state.ts";
 import { Stack, type UpOptions } from "../../simulator/stack.ts";
-import { beforeArrival, withFinishedFiles } from "../engine/ledger/stories.ts";
+import { beforeArrival, withFinishedFiles } from "../engine/ledger/scenario-helpers.ts";
 import { etcdName, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 interface Scenario {

@@ -15,7 +15,7 @@ import { hasAddedNodes } from "../../lab/nodes.ts";
 import { labHostsSoFar, stackFiles } from "../../lab/stack.ts";
 import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
 import { Failed } from "../../tools/command.ts";
-import { main, withProgress } from "../../tools/say.ts";
+import { main, withProgress } from "../../tools/progress.ts";
 import { prepareOnLab, withAdoptedLab } from "../lab/operations.ts";
 import { type TestStack, assertSucceeded, memberIdsByHost, runScriptOn } from "../lab/stack.ts";
 import {

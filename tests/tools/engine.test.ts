@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { afterEach, beforeEach, suite, test } from "node:test";
 import { Failed } from "../../tools/command.ts";
 import { findEngine } from "../../tools/engine.ts";
-import { MissingRequirement } from "../../tools/needs.ts";
+import { MissingRequirement } from "../../tools/requirements.ts";
 
 let folder = "";
 let cacheBefore: string | undefined;

@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { suite, test } from "node:test";
 import { Failed } from "../../tools/command.ts";
 import { minSetupCost, setupAnnouncement, setupParts, withResumeHint } from "../../tools/first-run.ts";
-import { MissingRequirement } from "../../tools/needs.ts";
+import { MissingRequirement } from "../../tools/requirements.ts";
 
 suite("before the first run", () => {
   test("lists everything that is missing, with the cost with and without downloads", () => {

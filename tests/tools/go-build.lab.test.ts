@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, suite, test } from "node:test";
 import { goBuild } from "../../tools/go-build.ts";
-import { hasGo } from "../../tools/needs.ts";
+import { hasGo } from "../../tools/requirements.ts";
 
 let folder = "";
 let cacheBefore: string | undefined;

@@ -2,10 +2,10 @@
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
-import { serversNeedingOthers } from "./plan.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
 import { editAndReload, expectServers } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp, queryBalancer } from "./collect.ts";
+import { serversNeedingOthers } from "./plan.ts";
 
 /** Drains the servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {

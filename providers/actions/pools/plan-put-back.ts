@@ -7,7 +7,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { planBalancer } from "./plan.ts";
 

@@ -29,7 +29,7 @@ import { type FileReplacement, ifReachable, isReachable } from "../../formats/fa
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { apiLines, dropHostServers, hostServerEntries, isApiLine, serverEntries } from "../../formats/haproxy/edit.ts";
 import { findServerTemplates } from "../../formats/haproxy/other-routes.ts";
-import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { addressPart } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";

@@ -3,12 +3,6 @@ import { access, chmod, constants, readdir, realpath, rm, stat } from "node:fs/p
 import { join, resolve } from "node:path";
 import { z } from "zod";
 import { parseSizeAndHash } from "../../cluster/archive/script.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import type { RemoteHost } from "../../remote/host/host.ts";
-import { expandHome } from "../../remote/machine/home.ts";
-import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
-import { megabytes, receiveFile } from "../store/receive.ts";
-import { parseHostOutput } from "../store/verify-copy.ts";
 import {
   type DrillProgram,
   drillProgramNames,
@@ -18,6 +12,12 @@ import {
   programProbe,
   requireProgramSize,
 } from "../../cluster/drill/programs.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { expandHome } from "../../remote/machine/home.ts";
+import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
+import { megabytes, receiveFile } from "../store/receive.ts";
+import { parseHostOutput } from "../store/verify-copy.ts";
 
 export interface FoundPrograms {
   /** Maps a name under /programs in the sandbox to a local file. */

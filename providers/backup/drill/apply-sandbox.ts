@@ -2,18 +2,18 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import { signalGroup, thisMachine } from "../../remote/machine/local-host.ts";
 import {
   type SandboxLayout,
-  maxSandboxOutput,
   isolationProbe,
+  maxSandboxOutput,
   sandboxNamespaces,
   sandboxPath,
   sandboxScript,
   sandboxTools,
 } from "../../cluster/drill/sandbox-script.ts";
+import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { signalGroup, thisMachine } from "../../remote/machine/local-host.ts";
 
 export interface SandboxResult {
   readonly code: number;

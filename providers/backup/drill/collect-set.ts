@@ -2,6 +2,8 @@
 import { stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { z } from "zod";
+import { type ArchivedFiles, archivedFilesOf } from "../../cluster/drill/archived-files.ts";
+import { isUnpackedForBoot } from "../../cluster/drill/boot-scripts.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -11,8 +13,6 @@ import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts"
 import { type DecryptionOptions, openArchive, plainTar } from "../store/open-archive.ts";
 import { storedFileSchema } from "../store/stored-sets.ts";
 import { readEntries } from "../store/tar-entries.ts";
-import { type ArchivedFiles, archivedFilesOf } from "../../cluster/drill/archived-files.ts";
-import { isUnpackedForBoot } from "../../cluster/drill/boot-scripts.ts";
 
 const texts = z.array(z.string()).default([]);
 const drillManifest = storedFileSchema.extend({

@@ -1,11 +1,11 @@
 /** The report of a drill, as printed by `drill --json`. */
 import { z } from "zod";
+import type { ArchivedFiles } from "../../cluster/drill/archived-files.ts";
 import { certificateFactsOf, certificatePaths, etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import { masterPaths, staticPodManifests } from "../../cluster/paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { BackupSet } from "../sets.ts";
-import type { ArchivedFiles } from "../../cluster/drill/archived-files.ts";
 
 const stringField = z.string();
 const stringList = z.array(stringField);

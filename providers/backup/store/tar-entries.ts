@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { setImmediate as breathe } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
 import tar from "tar-stream";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
@@ -107,7 +107,7 @@ async function sparseBody(
       const length = Math.min(zeroBlock.length, upTo - at);
       take(zeroBlock.subarray(0, length));
       at += length;
-      await breathe();
+      await setImmediate();
     }
   };
   const data = async (bytes: Buffer) => {

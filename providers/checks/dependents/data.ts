@@ -1,6 +1,5 @@
 /** Finds the data that a host serves or stores. A drain does not move this data. */
-import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
-import { serverMatcher } from "./server-names.ts";
+import { firstFew, hasPodTerminated, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
@@ -14,7 +13,8 @@ import { ifKnown, ifReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { firstFew, hasPodTerminated, namespacedName } from "../../actions/drain/dry-run.ts";
+import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
+import { serverMatcher } from "./server-names.ts";
 
 export function findStoredData(name: string, world: World, change: Change): Dependents {
   const { storage, room } = world;

@@ -18,7 +18,7 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { retireInsteadAdvice, skipMemberAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
-import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
+import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
 
 /** Refuses if no remaining master runs etcd and no etcd host is declared. No other etcd check is possible then. */
 export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {

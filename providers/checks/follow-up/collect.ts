@@ -1,7 +1,7 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
-import { closeFinishedOperations } from "../../engine/ledger/ends.ts";
+import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import { type Ledger, type Removal, fieldOf } from "../../engine/ledger/ledger.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns } from "../../engine/model/change-edits.ts";

@@ -1,9 +1,9 @@
 /** What is known about the retired hosts when they are checked again. */
-import type { FileVerdicts } from "../hosts-file/verdicts.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { RetiredAs } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { Removal } from "../../engine/ledger/ledger.ts";
+import type { FileVerdicts } from "../hosts-file/verdicts.ts";
 
 export type FormerHostState =
   /** The retirement was interrupted. */

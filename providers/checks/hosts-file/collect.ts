@@ -1,5 +1,4 @@
 /** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
-import { collectStorage } from "../dependents/collect.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-files.ts";
 import { type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
@@ -10,8 +9,9 @@ import { type Unreachable, ifKnown, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
+import { collectStorage } from "../dependents/collect.ts";
 import { findServedVolumes } from "../dependents/data.ts";
-import { findClusterUse, findCleanupBlocker, hostsDueForCleanup, withCleanupHostsLeaving } from "./due.ts";
+import { findCleanupBlocker, findClusterUse, hostsDueForCleanup, withCleanupHostsLeaving } from "./due.ts";
 import { entryOwners } from "./entry-owners.ts";
 import { namePatterns } from "./verdicts.ts";
 

@@ -1,5 +1,5 @@
 /** Decides which retired hosts should have their /etc/hosts entries deleted, before any of those files is read. */
-import { hostsCleanedLine, recordedLines } from "../../engine/ledger/ends.ts";
+import { hostsCleanedLine, recordedLines } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";

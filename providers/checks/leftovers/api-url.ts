@@ -5,7 +5,7 @@
 import { parse } from "yaml";
 import { z } from "zod";
 import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
-import type { ApiUrl } from "../../cluster/leftovers/places.ts";
+import type { ApiUrl } from "../../cluster/leftovers/known-files.ts";
 import { apiCertificatePath } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";

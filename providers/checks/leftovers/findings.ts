@@ -7,8 +7,8 @@ import { type HostPatterns, findMatchingLines } from "../../cluster/host/pattern
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
 import type { ApiClientKind, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
-import { objectAdvice, objectArgs } from "../../cluster/leftovers/objects.ts";
-import { type AdviceFacts, adviceFor, isKubeconfig } from "../../cluster/leftovers/places.ts";
+import { type AdviceFacts, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
+import { objectAdvice, objectArgs } from "../../cluster/leftovers/object-advice.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, keepsBalancer, leavingHostNames, staysAs } from "../../engine/model/change-hosts.ts";
@@ -20,7 +20,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
-import { deletableLines, classifyHostsEntries } from "../hosts-file/verdicts.ts";
+import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
 import { apiUrls } from "./api-url.ts";
 
 /** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */

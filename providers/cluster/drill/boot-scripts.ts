@@ -1,7 +1,7 @@
 /** The scripts that run in the restore drill's sandbox, in the order in which they are used. */
-import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
+import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 import type { DrillProgram } from "./programs.ts";
 import { sandboxMountPaths } from "./sandbox-script.ts";

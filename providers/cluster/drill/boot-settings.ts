@@ -1,13 +1,13 @@
 /** Reads from archived configuration what an API server and an etcd member need to start in the sandbox. */
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
-import { parsePemCertificates } from "../master/certificates.ts";
-import { masterPaths } from "../paths.ts";
 import { isIpLiteral } from "../../formats/addresses.ts";
-import { type ConfReader, parseEtcdSettings, hostAndPort } from "../../formats/etcd/conf.ts";
+import { type ConfReader, hostAndPort, parseEtcdSettings } from "../../formats/etcd/conf.ts";
 import { isAddress } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
+import { parsePemCertificates } from "../master/certificates.ts";
+import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 
 /** The settings for starting a master's API. All paths are absolute. */

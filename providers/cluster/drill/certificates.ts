@@ -1,9 +1,9 @@
 /** Checks that the certificates and keys in a backup set match each other and the set's etcd snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
-import { parsePemCertificates } from "../master/certificates.ts";
-import { masterPaths } from "../paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { parsePemCertificates } from "../master/certificates.ts";
+import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 

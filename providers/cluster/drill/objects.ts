@@ -1,10 +1,10 @@
 /** Counts the API objects of each kind. The same script queries the restored copy and the live cluster. */
+import type { Unreachable } from "../../formats/facts.ts";
+import { sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
 import { partLines, partTrimmed } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { lastErrorIn } from "../master/crash-log.ts";
-import type { Unreachable } from "../../formats/facts.ts";
-import { sh } from "../../formats/text/quote.ts";
 
 /** Maps each display name to the resource name for `oc get`. */
 const countedKinds = {

@@ -1,7 +1,7 @@
 /** Finds and copies the cluster's own binaries, which the restore drill runs. */
+import { Refusal } from "../../formats/text/refusal.ts";
 import { apiPortShell } from "../host/probe.ts";
 import { etcdUnit } from "../paths.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
 
 /** Each program, and the role of the hosts that have it. */
 export const drillPrograms = { openshift: "master", oc: "master", etcd: "etcd", etcdctl: "etcd" } as const;

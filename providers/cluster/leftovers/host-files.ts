@@ -4,13 +4,13 @@
  */
 import type { Unreachable } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import { parseFramedOutput, maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
+import { maxFileBytes, parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type HostPatterns, commentPattern } from "../host/patterns.ts";
 import type { NodeFacts } from "../master/facts.ts";
 import { masterPaths } from "../paths.ts";
 import type { ClusterLeftovers } from "./cluster.ts";
-import { type KubeconfigFacts, parseKubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
-import { knownGlobs, kubeconfigGlobs } from "./places.ts";
+import { knownGlobs, kubeconfigGlobs } from "./known-files.ts";
+import { type KubeconfigFacts, kubeconfigsShell, parseKubeconfigFacts } from "./kubeconfigs.ts";
 
 /** The remaining references to leaving hosts. */
 export interface Leftovers {

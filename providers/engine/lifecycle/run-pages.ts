@@ -11,7 +11,7 @@ import {
   stayingMasters,
   staysAs,
 } from "../model/change-hosts.ts";
-import { type PreflightResult, type MasterFault, formatFault } from "../model/check-result.ts";
+import { type MasterFault, type PreflightResult, formatFault } from "../model/check-result.ts";
 import { findMasterFaults } from "../model/health/health.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";
@@ -19,21 +19,21 @@ import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";
 import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import { planDocument } from "../pages/document.ts";
-import { type ClusterVerification, renderRunSummary } from "../pages/end-page.ts";
 import type { HostReport, RetirementRecord } from "../pages/follow-up.ts";
 import {
   type Plan,
   type PlannedPart,
-  newlyAdoptedMasters,
   dependentsInChange,
-  newlyLeavingHosts,
   describeEarlierLeftovers,
   goneMasterWarnings,
+  newlyAdoptedMasters,
+  newlyLeavingHosts,
   outlineOf,
 } from "../pages/outline.ts";
 import { planHash } from "../pages/plan-hash.ts";
 import { planPage } from "../pages/plan-page.ts";
 import { stepLabel } from "../pages/steps.ts";
+import { type ClusterVerification, renderRunSummary } from "../pages/summary-page.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
 import { loadStepEstimator } from "./step-durations.ts";

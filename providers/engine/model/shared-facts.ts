@@ -1,6 +1,6 @@
 /** Facts that earlier resources of a run pass to later ones. Outputs cannot be used, because a preview has none. */
 import type { InitialClusterState } from "../../cluster/api/facts.ts";
-import type { RecordedLines } from "../../formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Decision } from "../ledger/decision.ts";
 import type { RememberedHosts } from "./world.ts";
 

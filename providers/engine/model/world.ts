@@ -17,7 +17,7 @@ import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { type Unknown, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
-import type { RecordedLines } from "../../formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { KnownHosts } from "./change-hosts.ts";

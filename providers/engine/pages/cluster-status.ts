@@ -1,5 +1,5 @@
 /** Formats a one-line status of the masters and etcd, now and after the change. */
-import { type ObservedMember, quorumState as etcdStanding } from "../../cluster/etcd/quorum.ts";
+import { type ObservedMember, quorumState } from "../../cluster/etcd/quorum.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -56,7 +56,7 @@ function describeControlPlane(world: World, change: Change, leaving: readonly st
     ...joins.map(() => ({ started: true, healthy: true, learner: false })),
   ];
   // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
-  const [oldTolerance, newTolerance] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
+  const [oldTolerance, newTolerance] = [etcd, after].map((members) => Math.max(0, quorumState(members).tolerance));
   const compared = oldTolerance === newTolerance ? "as before" : `${formatTolerance(oldTolerance)} before`;
   return `${masters} · etcd ${formatHealthy(etcd)} healthy → ${after.length}: ${formatTolerance(newTolerance)} may fail, ${compared}`;
 }

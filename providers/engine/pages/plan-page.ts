@@ -1,9 +1,9 @@
 /** Renders the whole plan on one screen. A preview shows it last, just above Pulumi's confirmation prompt. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { hasOperation } from "../model/change-hosts.ts";
-import { degradedLines } from "./end-page.ts";
-import { truncateItems, truncateLines, labelledItems, pageColumns, wrapText } from "./layout.ts";
+import { labelledItems, pageColumns, truncateItems, truncateLines, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
+import { degradedLines } from "./summary-page.ts";
 
 const numberWidth = 4;
 const whatWidth = 14;

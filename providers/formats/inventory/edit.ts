@@ -12,10 +12,10 @@ import {
 } from "./files.ts";
 import { restoreToIni } from "./ini/restore.ts";
 import { verifyInventoryEdit } from "./model/compare.ts";
-import { findMoveToFront } from "./model/first.ts";
 import { anyHostMatcher } from "./model/host-names.ts";
 import type { GroupLocation, InventoryFormat } from "./model/inventory.ts";
-import { type KeptGroup, groupsToKeep, etcdOnlyGroups, verifyLeftEtcd, verifyKeptGroups } from "./model/leave-group.ts";
+import { type KeptGroup, etcdOnlyGroups, groupsToKeep, verifyKeptGroups, verifyLeftEtcd } from "./model/leave-group.ts";
+import { findMoveToFront } from "./model/move-to-front.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
 /** A host that must be listed first in a group. */

@@ -1,11 +1,11 @@
 /** A parsed inventory file, either INI or YAML, and the edits that it supports. */
 import { dropFromIni, inventoryOfIni, toFrontOfIni } from "./ini/edit.ts";
 import { readIni } from "./ini/read.ts";
-import type { MoveToFront } from "./model/first.ts";
 import type { GroupLocation, Inventory, InventoryFormat } from "./model/inventory.ts";
+import type { MoveToFront } from "./model/move-to-front.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
-import { dropFromYaml } from "./yaml/cut.ts";
 import { readYamlPairs } from "./yaml/read.ts";
+import { dropFromYaml } from "./yaml/remove.ts";
 import { toFrontOfYaml } from "./yaml/to-front.ts";
 
 export interface InventoryFile {

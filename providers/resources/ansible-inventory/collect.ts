@@ -1,5 +1,5 @@
 /** Collects the inventory's git status, and checks the planned edit with `ansible-inventory`. */
-import { leavingIdentities, allInventoryNames } from "../../actions/inventory/leaving.ts";
+import { allInventoryNames, leavingIdentities } from "../../actions/inventory/leaving.ts";
 import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
 import { compareInAnsible } from "../../cluster/inventory/collect.ts";
 import { type InventoryFacts, editableFiles, inventoryFiles } from "../../cluster/inventory/facts.ts";
@@ -14,11 +14,11 @@ import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { thisMachine } from "../../remote/machine/local-host.ts";
-import { findOwnChanges, hasUncommittedFiles } from "./own-changes.ts";
 import type { PlannedEdit } from "./plan-commit.ts";
 import { planReturnAfter } from "./plan-return.ts";
 import { planRemoval } from "./plan.ts";
-import { withTexts } from "./returning.ts";
+import { withTexts } from "./restore-masters.ts";
+import { findOwnChanges, hasUncommittedFiles } from "./uncommitted-edits.ts";
 
 /** Caches Ansible's output for each run, by the hash of its input, because Ansible takes seconds to start. */
 const outputCacheByRun = new WeakMap<FactSource, Map<string, string>>();

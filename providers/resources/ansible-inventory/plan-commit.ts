@@ -1,5 +1,5 @@
 /** Plans the git commits for `inventory.commit`. They include edits that an earlier run left uncommitted. */
-import { leavingIdentities, maxNamesInTitle, describeGroupRemoval } from "../../actions/inventory/leaving.ts";
+import { describeGroupRemoval, leavingIdentities, maxNamesInTitle } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -8,8 +8,8 @@ import { groupBy } from "../../formats/collections.ts";
 import type { NamedText } from "../../formats/inventory/files.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type EditedHosts, type OwnChanges, withPastDepartures } from "./own-changes.ts";
-import { describeRestore } from "./returning.ts";
+import { describeRestore } from "./restore-masters.ts";
+import { type EditedHosts, type OwnChanges, withPastDepartures } from "./uncommitted-edits.ts";
 
 export interface PlannedEdit extends NamedText, EditedHosts {
   /** A description of the edit, for the step's title and the commit message. */

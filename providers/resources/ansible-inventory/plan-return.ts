@@ -9,16 +9,16 @@ import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
 import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
 import {
   type FileWithMasters,
-  presentAndFormerNames,
   describeRestore,
+  presentAndFormerNames,
   restoreMasters,
   withTexts,
-} from "./returning.ts";
+} from "./restore-masters.ts";
+import { type OwnChanges, findOwnChanges } from "./uncommitted-edits.ts";
 
 function isWorkingMaster(world: World, name: string, change: Change): boolean {
   const facts = world.hosts[name];

@@ -1,11 +1,11 @@
 /** Plans the removal of retired hosts from the inventory. */
 import {
   aliasesByHostVars,
+  describeGroupRemoval,
   editedInventory,
+  leavingHostVars,
   leavingIdentities,
   maxNamesInTitle,
-  describeGroupRemoval,
-  leavingHostVars,
 } from "../../actions/inventory/leaving.ts";
 import {
   type InventoryFacts,
@@ -24,9 +24,9 @@ import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type FileReplacement, fileWithText, isReachable } from "../../formats/facts.ts";
 import type { FileEdit } from "../../formats/inventory/edit.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, FactsUnavailable, withRefusalContext } from "../../formats/text/refusal.ts";
-import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
+import { FactsUnavailable, Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { type PlannedEdit, commitSteps, uncommittedRefusal } from "./plan-commit.ts";
+import { type OwnChanges, findOwnChanges } from "./uncommitted-edits.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {

@@ -1,7 +1,7 @@
 /** Plans to delete the entries of retired hosts from /etc/hosts, and to restore the entries of a returning master. */
 import { findRestorations, classifyHostsEntries } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import { hostsCleanedLine } from "../../engine/ledger/ends.ts";
+import { hostsCleanedLine } from "../../engine/ledger/finished-operations.ts";
 import { returningHosts, stayingMasters, staysAs, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { fileEditStep } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";

@@ -12,7 +12,7 @@ import type { HostIdentity } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type RecordedLines, recordServerLines } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, recordServerLines } from "../../formats/haproxy/recorded-lines.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 

@@ -13,7 +13,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type RecordedLines, recordServerLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, recordServerLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { withRole } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 

@@ -16,7 +16,7 @@ import { formatHosts } from "../../engine/pages/outline.ts";
 import { defaultApiPort, withPort } from "../../formats/addresses.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
-import type { RecordedLines } from "../../formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { rememberedLines, unrestorableLines } from "./remembered-lines.ts";

@@ -11,7 +11,7 @@ import { leavingNodeNames, withLeavingNodes } from "../../engine/model/nodes.ts"
 import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
-import { makeSchedulable } from "./apply-put-back.ts";
+import { makeSchedulable } from "./apply-rollback.ts";
 import { awaitPods } from "./apply-wait.ts";
 import { scaleArgs } from "./plan-nodes.ts";
 

@@ -17,7 +17,7 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteError, unknownOutcomes } from "../../remote/host/errors.ts";
 import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
-import { returnToService } from "./apply-put-back.ts";
+import { returnToService } from "./apply-rollback.ts";
 import { awaitEvictedPods } from "./apply-wait.ts";
 
 type DrainStep = Step<"drain" | "drain-node">;

@@ -15,7 +15,7 @@ import { type Change, type Planner, type World, isAcknowledgedGone } from "../..
 import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { dropHostServers } from "../../formats/haproxy/edit.ts";
-import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

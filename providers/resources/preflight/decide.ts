@@ -1,15 +1,14 @@
 /** Decides the operations of a run, once, from the ledger, the configuration and the facts. */
 import { decideMembers } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
-import { resumeInherited, unclearOperations } from "./inherited.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
 import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/departures.ts";
-import { decideUnfinishedReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";
+import { decideReturns, decideUnfinishedReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
 import { combineOperations } from "../../checks/shared-runs.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import type { Decision, DecisionFacts, DecisionInput } from "../../engine/ledger/decision.ts";
-import { closeFinishedOperations } from "../../engine/ledger/ends.ts";
+import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import {
   type Ledger,
   type OperationRole,
@@ -29,6 +28,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
+import { resumeInherited, unclearOperations } from "./inherited.ts";
 
 export interface DecisionContext {
   /** The id of this run, which includes its date. */

@@ -14,9 +14,9 @@ import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "../../che
 import { checkQuorum } from "../../checks/etcd/quorum.ts";
 import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
-import { checkAdoption, checkNodeNames } from "../../checks/list-of-masters/adopt-declared-masters.ts";
 import { checkListChange } from "../../checks/list-of-masters/changed-list.ts";
 import { refuseTakenFromDeclared } from "../../checks/list-of-masters/departures.ts";
+import { checkAdoption, checkNodeNames } from "../../checks/list-of-masters/new-masters.ts";
 import { checkReturns } from "../../checks/list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "../../checks/list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "../../checks/load-balancers.ts";
@@ -24,9 +24,9 @@ import { checkLeavingNodes, checkPoolsOfNodes, checkUnmanagedRouters } from "../
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "../../checks/notes.ts";
 import {
   checkEdits,
-  checkUnreachableNodes,
   checkUndeclaredNodes,
   checkUnmarkedComments,
+  checkUnreachableNodes,
 } from "../../checks/other-files.ts";
 import { checkChangedHosts, checkPrematureRisks } from "../../checks/reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "../../checks/reaching-the-hosts/clocks.ts";
@@ -45,7 +45,7 @@ import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/who-still-
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../../engine/model/check-result.ts";
+import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";

@@ -3,16 +3,16 @@ import { queryClusterProgress } from "../../actions/collect-cluster.ts";
 import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { hostNamesOf, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { ClusterVerification } from "../../engine/pages/end-page.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
+import type { ClusterVerification } from "../../engine/pages/summary-page.ts";
 import { ownValue } from "../../formats/collections.ts";
 import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
-import { type Regression, updateProgress, noProgress, findRegressions } from "./regressions.ts";
+import { type Regression, findRegressions, noProgress, updateProgress } from "./regressions.ts";
 
 /** An unreachable host is reported as unreachable, and does not fail the step. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {

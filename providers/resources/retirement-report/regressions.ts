@@ -2,7 +2,7 @@
 import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type InitialClusterState, controllerKey } from "../../cluster/api/facts.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
-import type { NodeHeartbeat, PendingPod, VerificationFacts } from "../../cluster/api/progress.ts";
+import type { NodeHeartbeat, PendingPod, VerificationFacts } from "../../cluster/api/verification.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 

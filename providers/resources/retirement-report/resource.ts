@@ -5,7 +5,7 @@
  * the resource changes no host.
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
-import { planRecordFinished } from "../../engine/ledger/ends.ts";
+import { planRecordFinished } from "../../engine/ledger/finished-operations.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { retiringHosts } from "../../engine/model/change-hosts.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";

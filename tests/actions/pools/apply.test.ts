@@ -8,13 +8,13 @@ import { Readable } from "node:stream";
 import { afterEach, describe, it, mock } from "node:test";
 import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
 import { editPools } from "../../../providers/actions/pools/apply.ts";
+import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { identityOf } from "../../../providers/engine/model/identity.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { RemoteError, unknownOutcomes } from "../../../providers/remote/host/errors.ts";
-import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import { balancerParts, master, probeOutput, removalPlanOf, withBalancer } from "../../support/world.ts";
 
 const lb1 = "lb-1.example.com";

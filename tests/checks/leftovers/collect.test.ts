@@ -12,8 +12,8 @@ import { asMasters } from "../../../providers/formats/roles.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
+import { SharedFactsHolder, noConnections, silentRecord } from "../../engine/lifecycle/fake-session-parts.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
-import { SharedFactsHolder, noConnections, silentRecord } from "../../engine/lifecycle/unrecorded.ts";
 import { changeWithout, master, mastersOf, probeOutput, removalPlanOf, unreachable } from "../../support/world.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];

@@ -7,7 +7,7 @@ import { findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
 import type { ObjectMention } from "../../../providers/cluster/leftovers/cluster.ts";
 import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../../providers/cluster/leftovers/host-files.ts";
-import { adviceFor, knownGlobs } from "../../../providers/cluster/leftovers/places.ts";
+import { adviceFor, knownGlobs } from "../../../providers/cluster/leftovers/known-files.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingMasters } from "../../../providers/engine/model/change-hosts.ts";
 import { leavingPatterns } from "../../../providers/engine/model/search-patterns.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { leasesProbe } from "../../../providers/cluster/api/probe.ts";
-import { verificationProbe } from "../../../providers/cluster/api/progress.ts";
+import { verificationProbe } from "../../../providers/cluster/api/verification.ts";
 import { FakeShellHost } from "../../support/fake-host.ts";
 
 const host = new FakeShellHost(["mkdir", "mktemp"]);

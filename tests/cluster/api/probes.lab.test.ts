@@ -5,7 +5,7 @@ import { parsePdbFacts, pdbProbe } from "../../../providers/cluster/api/disrupti
 import { egressProbe, parseEgress } from "../../../providers/cluster/api/egress.ts";
 import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { clusterProbe } from "../../../providers/cluster/api/probe.ts";
-import { parseVerificationFacts, verificationProbe } from "../../../providers/cluster/api/progress.ts";
+import { parseVerificationFacts, verificationProbe } from "../../../providers/cluster/api/verification.ts";
 import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
 import { FakeShellHost } from "../../support/fake-host.ts";
 import { decodeProbeOutput } from "../../support/world.ts";

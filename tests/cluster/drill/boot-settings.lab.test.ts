@@ -14,7 +14,7 @@ import {
 } from "../../../providers/cluster/drill/boot-settings.ts";
 import { requireMatchingCas, requireSameCluster } from "../../../providers/cluster/drill/certificates.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
-import { newCaShell } from "../../backup/drill/spoil.ts";
+import { newCaShell } from "../../backup/drill/corrupt.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "boot-settings-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -1,9 +1,9 @@
 /** Tests a haproxy that binds the virtual IP of a keepalived pair: where it is probed, and what Preflight reports. */
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import { probeBalancerApi } from "../../../providers/engine/model/api-ports.ts";
 import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { virtualIpShell, standbyShell } from "../../../providers/cluster/haproxy/standby.ts";
+import { standbyShell, virtualIpShell } from "../../../providers/cluster/haproxy/standby.ts";
+import { probeBalancerApi } from "../../../providers/engine/model/api-ports.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { preflightTexts } from "../../support/preflight.ts";
 import {

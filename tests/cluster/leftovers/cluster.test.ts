@@ -4,7 +4,7 @@ import { after, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { parseClusterLeftovers, clusterLeftoversScript } from "../../../providers/cluster/leftovers/cluster.ts";
 import { FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
-import { decodeProbeOutput as answerIn, probeOutput } from "../../support/world.ts";
+import { decodeProbeOutput, probeOutput } from "../../support/world.ts";
 
 const [m1, m3] = ["master-1.example.com", "master-3.example.com"];
 const patterns = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m1, "192.168.55.12")];
@@ -85,7 +85,7 @@ describe("the search of the cluster's objects", () => {
         ],
       );
       assert.deepEqual(unknown, []);
-      assert.doesNotMatch(answerIn(stdout), /LABCANARY|192\.168/);
+      assert.doesNotMatch(decodeProbeOutput(stdout), /LABCANARY|192\.168/);
     });
     it(`${shell} accepts the script's syntax`, () =>
       assert.equal(syntaxErrorsOf(clusterLeftoversScript(patterns), shell), ""));

@@ -6,7 +6,7 @@ import { removeMemberOf, takeOutOfService } from "../../../simulator/model/insta
 import { asFormat2 } from "../../../simulator/released-state.ts";
 import type { Stack } from "../../../simulator/stack.ts";
 import { assertNoAction, masterName, quickUp, refusalOfUp, startedOn } from "../../simulation/support.ts";
-import { afterArrival, beforeArrival, withFinishedFiles } from "./stories.ts";
+import { afterArrival, beforeArrival, withFinishedFiles } from "./scenario-helpers.ts";
 
 const m3 = masterName(3);
 const resume = `resume:${m3}`;

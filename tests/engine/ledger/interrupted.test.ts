@@ -16,7 +16,7 @@ import {
   quickUp,
   refusalOfUp,
 } from "../../simulation/support.ts";
-import { beforeArrival } from "./stories.ts";
+import { beforeArrival } from "./scenario-helpers.ts";
 
 const [m2, m3, m4] = [masterName(2), masterName(3), masterName(4)];
 

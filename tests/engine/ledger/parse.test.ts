@@ -8,7 +8,7 @@ import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
 import { asFirstRelease, asFormat2 } from "../../../simulator/released-state.ts";
 import type { Stack } from "../../../simulator/stack.ts";
 import { assertNoAction, assertNoUpdate, masterName, quickUp, refusalOfUp } from "../../simulation/support.ts";
-import { preflightLedger } from "./stories.ts";
+import { preflightLedger } from "./scenario-helpers.ts";
 
 const lines = { masters: { a: "10.0.0.1", b: "10.0.0.2" }, etcdHosts: { e: "10.0.0.5" } };
 const parse = (properties: Record<string, unknown>): Ledger => parseLedger(properties, lines);

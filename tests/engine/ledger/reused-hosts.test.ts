@@ -8,7 +8,7 @@ import { textOf } from "../../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../../simulator/model/texts.ts";
 import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
 import { assertNoAction, masterName, nodeName, oneLineOf, quickUp, refusalOfUp } from "../../simulation/support.ts";
-import { beforeArrival } from "./stories.ts";
+import { beforeArrival } from "./scenario-helpers.ts";
 
 const [m2, m3] = [masterName(2), masterName(3)];
 

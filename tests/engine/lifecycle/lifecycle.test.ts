@@ -13,7 +13,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { stripSchemeAndPort } from "../../../providers/formats/addresses.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
-import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
+import { FactsUnavailable, Refusal } from "../../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { loadBalancerPool } from "../../../providers/resources/load-balancer-pool/resource.ts";
@@ -31,8 +31,8 @@ import {
   withHaproxyConfig,
 } from "../../support/world.ts";
 import { decisionToRetire, retirementsIn, retiringLedger } from "../ledger/ledgers.ts";
+import { SharedFactsHolder, loggingRecord, noConnections, silentRecord } from "./fake-session-parts.ts";
 import { plainProvider } from "./plain-provider.ts";
-import { SharedFactsHolder, noConnections, silentRecord, loggingRecord } from "./unrecorded.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const four = mastersOf(4);

@@ -1,13 +1,13 @@
 /** Tests the full text of each page, for a terminal of 80 columns, of which Pulumi uses four for indentation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { renderRunSummary } from "../../../providers/engine/pages/end-page.ts";
 import { type PlannedPart, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
 import { planPage } from "../../../providers/engine/pages/plan-page.ts";
 import { refusalPage } from "../../../providers/engine/pages/refusal-page.ts";
+import { renderRunSummary } from "../../../providers/engine/pages/summary-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
-import { manualReference, checkedRefusals, refusalsWithMessages } from "../../support/preflight.ts";
+import { checkedRefusals, manualReference, refusalsWithMessages } from "../../support/preflight.ts";
 import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreachable } from "../../support/world.ts";
 import { planOf } from "./plan.ts";
 

@@ -8,7 +8,7 @@ import { type FileReplacement, isReachable } from "../../../providers/formats/fa
 import { maskLine } from "../../../providers/formats/text/mask.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
-import { cpuMilliseconds } from "../../support/effort.ts";
+import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import { fileFactsOf, master, memberIdOf, removalPlanOf, withFile } from "../../support/world.ts";
 
 const edit = (before: string, after: string, path = "/etc/origin/master/master-config.yaml"): FileReplacement => ({

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { disableHostServers, dropHostServers, serverEntries } from "../../../providers/formats/haproxy/edit.ts";
-import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/recorded-lines.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";
 

@@ -11,7 +11,7 @@ import {
   hostServerEntries,
   serverEntries,
 } from "../../../providers/formats/haproxy/edit.ts";
-import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/recorded-lines.ts";
 
 const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "haproxy.cfg", text }]);
 

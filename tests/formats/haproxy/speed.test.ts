@@ -4,8 +4,8 @@ import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { disableHostServers, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/formats/haproxy/lines.ts";
-import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
-import { cpuMilliseconds } from "../../support/effort.ts";
+import { recordServerLines, restoreHostServers } from "../../../providers/formats/haproxy/recorded-lines.ts";
+import { cpuMilliseconds } from "../../support/cpu-time.ts";
 
 const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
 const everywhere: HostIdentity = { name: "m1", addresses: [] };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
-import { cpuMilliseconds } from "../../support/effort.ts";
+import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import { largeInventory } from "./large.ts";
 import { dropFromInventory } from "./one-file.ts";
 

@@ -35,12 +35,12 @@ export type AnsibleReading =
 /** Returns how Ansible reads each case, in the order of the cases. */
 export function readWithAnsible(cases: readonly AnsibleCase[]): AnsibleReading[] {
   const python = /^#! *(\S+)/.exec(readFileSync(ansibleProgram, "utf8"))?.[1] ?? "python3";
-  const { status, stdout, stderr } = spawnSync(python, [join(import.meta.dirname, "ansible-eyes.py")], {
+  const { status, stdout, stderr } = spawnSync(python, [join(import.meta.dirname, "ansible-dump.py")], {
     input: JSON.stringify(cases),
     encoding: "utf8",
     maxBuffer: 2 ** 30,
     timeout: 300_000,
   });
-  if (status !== 0) throw new Error(`ansible-eyes.py ended with ${status}: ${stderr}`);
+  if (status !== 0) throw new Error(`ansible-dump.py ended with ${status}: ${stderr}`);
   return JSON.parse(stdout) as AnsibleReading[];
 }

@@ -7,7 +7,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostAddresses } from "../../../providers/formats/facts.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { largeInventory } from "../../formats/inventory/large.ts";
-import { cpuMilliseconds } from "../../support/effort.ts";
+import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import { fileFactsOf, inventoryOfFile, inventoryText, master, mastersOf, removalPlanOf } from "../../support/world.ts";
 import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
 

@@ -17,8 +17,13 @@ import { changeBasis, retirementChain } from "../../../providers/resources/chain
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
 import { flannelNetwork } from "../../../providers/resources/flannel-network/resource.ts";
 import { decisionToRetire } from "../../engine/ledger/ledgers.ts";
+import {
+  type FakeAuditRecord,
+  loggingRecord,
+  noConnections,
+  silentRecord,
+} from "../../engine/lifecycle/fake-session-parts.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
-import { type FakeAuditRecord, noConnections, silentRecord, loggingRecord } from "../../engine/lifecycle/unrecorded.ts";
 import {
   healthyWorld,
   master,

@@ -22,7 +22,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type FileFacts, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { apiLines } from "../../../providers/formats/haproxy/edit.ts";
-import type { RecordedLines } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import type { RecordedLines } from "../../../providers/formats/haproxy/recorded-lines.ts";
 import { isServing } from "../../../providers/formats/haproxy/stats.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import {

@@ -25,7 +25,7 @@ import {
   isRetirementBegun,
   nodeOf,
   poolsWithout,
-} from "./begun-retirement.ts";
+} from "./half-retired.ts";
 import { type UndeclaredHost, findContradictions, groupSightingsByHost, describeSightings } from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 

@@ -1,6 +1,6 @@
 import { type TextLine, eolOf, joinLines } from "../../text/lines.ts";
-import type { MoveToFront } from "../model/first.ts";
 import { type GroupLocation, type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
+import type { MoveToFront } from "../model/move-to-front.ts";
 import { patternsWithout } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
 

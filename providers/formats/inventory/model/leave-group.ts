@@ -1,9 +1,9 @@
 /** Verifies partial removals, in which a host leaves only `[etcd]`, or stays only in the groups of some roles. */
 import { Refusal } from "../../text/refusal.ts";
 import { findDifferingKey } from "./compare.ts";
-import { groupWithDescendants } from "./first.ts";
 import { declarationsOfName } from "./host-names.ts";
 import type { Inventory, Variables } from "./inventory.ts";
+import { groupWithDescendants } from "./move-to-front.ts";
 import type { ResolvedHost, ResolvedInventory } from "./resolve.ts";
 
 interface ParsedInventory {

@@ -9,8 +9,8 @@ import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
 import type { GroupLocation } from "../model/inventory.ts";
 import { expandPattern, patternsWithout } from "../model/ranges.ts";
-import { removeFromPair, joinPairs, pairWithPattern, rangeOfPair } from "./cut.ts";
 import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
+import { joinPairs, pairWithPattern, rangeOfPair, removeFromPair } from "./remove.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
 /** Implements `restoreNames` for YAML. */

@@ -1,9 +1,9 @@
 /** Moves a host to the front of a group in a YAML inventory, like `toFrontOfIni`. */
-import type { MoveToFront } from "../model/first.ts";
 import { refuseLine } from "../model/inventory.ts";
+import type { MoveToFront } from "../model/move-to-front.ts";
 import { patternsWithout } from "../model/ranges.ts";
-import { joinPairs, pairWithPattern, rangeOfPair, removePair } from "./cut.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
+import { joinPairs, pairWithPattern, rangeOfPair, removePair } from "./remove.ts";
 import { type Splice, applySplices, lineStart } from "./splice.ts";
 
 /** @throws Refusal with the number of the line that cannot be split or moved */

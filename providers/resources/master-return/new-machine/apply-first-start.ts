@@ -1,12 +1,4 @@
 /** Prepares a new machine for the first start of its node service, and checks its ports and DNS. */
-import type { StepContext } from "../../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../../engine/lifecycle/step-context.ts";
-import { returningHosts } from "../../../engine/model/change-hosts.ts";
-import { escapeControls, sh } from "../../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../../formats/text/refusal.ts";
-import { parseUnitProperties } from "../../../formats/unit-properties.ts";
-import { unknownOutcomes } from "../../../remote/host/errors.ts";
-import { queryHost } from "../../../remote/host/host.ts";
 import {
   type FirstStart,
   clusterDnsName,
@@ -16,6 +8,14 @@ import {
   restartNetworkManagerCommand,
   secondaryPorts,
 } from "../../../cluster/master/first-start.ts";
+import type { StepContext } from "../../../engine/lifecycle/session.ts";
+import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
+import { returningHosts } from "../../../engine/model/change-hosts.ts";
+import { escapeControls, sh } from "../../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../../formats/text/refusal.ts";
+import { parseUnitProperties } from "../../../formats/unit-properties.ts";
+import { unknownOutcomes } from "../../../remote/host/errors.ts";
+import { queryHost } from "../../../remote/host/host.ts";
 
 export async function prepareFirstStart(context: StepContext, name: string, first: FirstStart): Promise<void> {
   const host = remoteHostOf(context, name);

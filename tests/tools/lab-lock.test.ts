@@ -16,7 +16,7 @@ after(() => {
 
 /** Starts a process that locks the lab and keeps it. The process prints `mine` once it has the lock. */
 function startLabUser(): { process: ChildProcess; lines: AsyncIterator<string> } {
-  const script = `import { takeLab } from ${JSON.stringify(join(import.meta.dirname, "../../lab/one-user.ts"))};
+  const script = `import { takeLab } from ${JSON.stringify(join(import.meta.dirname, "../../lab/lab-lock.ts"))};
     await takeLab(); await takeLab(); console.error("mine"); setInterval(() => {}, 1000);`;
   const child = spawn(process.execPath, ["--input-type=module", "--eval", script], {
     env: { ...process.env, XDG_CACHE_HOME: cache },

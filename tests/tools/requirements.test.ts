@@ -6,7 +6,7 @@ import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { locked } from "../../providers/remote/machine/process-lock.mjs";
 import { runCommand, runTogether } from "../../tools/command.ts";
-import { type MachineFacts, type Requirements, isVersionAtLeast, requireMachine } from "../../tools/needs.ts";
+import { type MachineFacts, type Requirements, isVersionAtLeast, requireMachine } from "../../tools/requirements.ts";
 
 const right: MachineFacts = { platform: "linux", uid: 0, goVersion: () => "1.26.8", freeGiB: () => 100 };
 

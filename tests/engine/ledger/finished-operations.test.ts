@@ -16,7 +16,7 @@ import {
   quickUp,
   refusalOfUp,
 } from "../../simulation/support.ts";
-import { afterArrival, beforeArrival, operationOf, preflightLedger, withFinishedFiles } from "./stories.ts";
+import { afterArrival, beforeArrival, operationOf, preflightLedger, withFinishedFiles } from "./scenario-helpers.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
 

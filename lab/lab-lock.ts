@@ -1,5 +1,5 @@
 /** A lock that allows one user of the lab at a time. A second user would replace the hosts of the first. */
-import { runExclusively } from "../tools/alone.ts";
+import { runExclusively } from "../tools/run-exclusively.ts";
 
 /** Holds the lock while `work` runs. */
 export const useLab = <T>(work: () => Promise<T>): Promise<T> => runExclusively("lab", "using the lab", work);

@@ -30,7 +30,7 @@ import { declarationsOfName } from "../../formats/inventory/model/host-names.ts"
 import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type InventoryFileTexts, restoreMasters, withTexts } from "./returning.ts";
+import { type InventoryFileTexts, restoreMasters, withTexts } from "./restore-masters.ts";
 
 /** The hosts that an edit removes from the inventory (`out`), and the hosts that it restores (`back`). */
 export interface EditedHosts {

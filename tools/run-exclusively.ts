@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { locked } from "../providers/remote/machine/process-lock.mjs";
 import { stopSignal } from "./command.ts";
-import { cacheFolder } from "./needs.ts";
-import { withProgress } from "./say.ts";
+import { withProgress } from "./progress.ts";
+import { cacheFolder } from "./requirements.ts";
 
 /** Runs `work` under a machine-wide lock called `name`. While waiting, shows what the other process is `doing`. */
 export async function runExclusively<T>(name: string, doing: string, work: () => Promise<T>): Promise<T> {

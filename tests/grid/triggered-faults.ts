@@ -1,6 +1,6 @@
 /** Parses a run's output for the faults that were injected, their symptoms, and whether the run itself recovered. */
 import { faultPattern } from "../lab/stack.ts";
-import { type StepFault, parseFaultPoint, mayRunConcurrently } from "./blows.ts";
+import { type StepFault, parseFaultPoint, mayRunConcurrently } from "./fault-schedule.ts";
 
 /** A run of `up`, with timestamps for its output. */
 export interface WatchedRun {

@@ -1,5 +1,5 @@
 import { Failed } from "./command.ts";
-import { showProgress } from "./say.ts";
+import { showProgress } from "./progress.ts";
 
 /**
  * Tries each method in order and returns the first result. A `Failed` error is reported, and the next method is tried.

@@ -1,7 +1,7 @@
 /** Tests the progress output that is shown during builds and waits. */
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
-import { progressOn, type Screen } from "../../tools/say.ts";
+import { progressOn, type Screen } from "../../tools/progress.ts";
 
 /** A fake screen whose `until` resolves as soon as the output matches a pattern. */
 function screen(more: Partial<Screen>): Screen & { all: () => string; until: (pattern: RegExp) => Promise<void> } {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Failed } from "../../tools/command.ts";
-import { firstThatWorks } from "../../tools/first-way.ts";
-import { MissingRequirement } from "../../tools/needs.ts";
+import { firstThatWorks } from "../../tools/fallback.ts";
+import { MissingRequirement } from "../../tools/requirements.ts";
 
 const fails = (error: Error) => () => Promise.reject<string>(error);
 

@@ -23,7 +23,7 @@ import {
   runOnHost,
   stopPodScript,
   vendorSteps,
-} from "./by-hand.ts";
+} from "./manual-quick.ts";
 
 const balancers = ["lb-0", "lb-1"];
 

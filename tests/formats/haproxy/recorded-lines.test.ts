@@ -10,7 +10,7 @@ import {
   type RecordedLines,
   recordServerLines,
   restoreHostServers,
-} from "../../../providers/formats/haproxy/remembered-lines.ts";
+} from "../../../providers/formats/haproxy/recorded-lines.ts";
 
 const path = "/etc/haproxy/haproxy.cfg";
 const rememberedHost: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };

@@ -1,7 +1,7 @@
 /** Tests the options that `npm run pulumi` adds to the user's arguments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withDefaultOptions, stackArgs, needsHistoryMessage } from "../../commands/pulumi-words.ts";
+import { withDefaultOptions, stackArgs, needsHistoryMessage } from "../../commands/pulumi-args.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 
